@@ -3,7 +3,7 @@
 In a checkout of the build that is to be kept:
 
     RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps
-    python3 tests/compat/paths.py target/doc
+    python3 tests/compat/paths.py target/paths/doc
 
 The macros are in `paths.rs` beside this file.
 """

@@ -93,27 +93,28 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     protocol::response::Object, protocol::response::Sum, protocol::response::books::audit::Approval, protocol::response::books::audit::ApprovalPayload,
     protocol::response::books::audit::LogChunk, protocol::response::books::balance::AnyBalance, protocol::response::books::balance::MarketDelivery,
     protocol::response::books::balance::OpenBalance, protocol::response::books::balance::Peer, protocol::response::books::bill::BillWithProof,
-    protocol::response::books::community::Communities, protocol::response::books::community::CommunityLayout, protocol::response::books::community::Documents,
-    protocol::response::books::community::ListedCommunity, protocol::response::books::community::ListedDocument,
-    protocol::response::books::community::ListedRun, protocol::response::books::community::RecordedRuns, protocol::response::books::contract::ContractFields,
-    protocol::response::books::contract::WrittenContract, protocol::response::books::epoch::EpochCounts, protocol::response::books::epoch::EpochFlows,
-    protocol::response::books::epoch::EpochSummary, protocol::response::books::epoch::Exchanged, protocol::response::books::epoch::FlowParty,
-    protocol::response::books::epoch::OpenAsset, protocol::response::books::market::ClearingCertificate, protocol::response::books::market::Curves,
-    protocol::response::books::market::FilledOrder, protocol::response::books::market::LimitOrder, protocol::response::books::market::MarketDescription,
-    protocol::response::books::market::MemberFill, protocol::response::books::market::MemberOrders, protocol::response::books::market::OpenEpoch,
-    protocol::response::books::market::OrderBook, protocol::response::books::market::PriceLevel, protocol::response::books::market::ProvedClearing,
-    protocol::response::books::metering::CounterReading, protocol::response::books::metering::DemoReading, protocol::response::books::metering::Ignored,
-    protocol::response::books::metering::Tariffs, protocol::response::books::proof::DecodedSeal, protocol::response::books::proof::SealProof,
-    protocol::response::books::run::BillingRun, protocol::response::books::run::Checked, protocol::response::books::run::MemberInvoice,
-    protocol::response::books::run::MeterDays, protocol::response::books::run::Obstacle, protocol::response::books::run::Polled,
-    protocol::response::books::run::RunProgress, protocol::response::books::seal::AnySeal, protocol::response::books::seal::EpochResult,
-    protocol::response::books::seal::EpochSealed, protocol::response::books::seal::SealName, protocol::response::books::statement::Booking,
-    protocol::response::books::write::Accepted, protocol::response::books::write::AcceptedContracts, protocol::response::books::write::AcceptedItems,
-    protocol::response::books::write::AcceptedOrders, protocol::response::books::write::Approved, protocol::response::books::write::AutosealResult,
-    protocol::response::books::write::Roster, protocol::response::books::write::SealId, protocol::response::books::write::SetMany,
-    protocol::response::books::write::Settled, protocol::response::books::write::Written, protocol::response::node::access::KeyLimits,
-    protocol::response::node::access::ListedGrant, protocol::response::node::access::ListedKey, protocol::response::node::access::Policy,
-    protocol::response::node::access::Rights, protocol::response::node::cluster::Agreed, protocol::response::node::cluster::CertifiedEpoch,
+    protocol::response::books::bill::EstimatedPartner, protocol::response::books::community::Communities, protocol::response::books::community::CommunityLayout,
+    protocol::response::books::community::Documents, protocol::response::books::community::ListedCommunity,
+    protocol::response::books::community::ListedDocument, protocol::response::books::community::ListedRun, protocol::response::books::community::RecordedRuns,
+    protocol::response::books::contract::ContractFields, protocol::response::books::contract::WrittenContract, protocol::response::books::epoch::EpochCounts,
+    protocol::response::books::epoch::EpochFlows, protocol::response::books::epoch::EpochSummary, protocol::response::books::epoch::Exchanged,
+    protocol::response::books::epoch::FlowParty, protocol::response::books::epoch::OpenAsset, protocol::response::books::market::ClearingCertificate,
+    protocol::response::books::market::Curves, protocol::response::books::market::FilledOrder, protocol::response::books::market::LimitOrder,
+    protocol::response::books::market::MarketDescription, protocol::response::books::market::MemberFill, protocol::response::books::market::MemberOrders,
+    protocol::response::books::market::OpenEpoch, protocol::response::books::market::OrderBook, protocol::response::books::market::PriceLevel,
+    protocol::response::books::market::ProvedClearing, protocol::response::books::metering::CounterReading, protocol::response::books::metering::DemoReading,
+    protocol::response::books::metering::Ignored, protocol::response::books::metering::Tariffs, protocol::response::books::proof::DecodedSeal,
+    protocol::response::books::proof::EncodedLinks, protocol::response::books::proof::SealProof, protocol::response::books::run::BillingRun,
+    protocol::response::books::run::Checked, protocol::response::books::run::MemberInvoice, protocol::response::books::run::MeterDays,
+    protocol::response::books::run::Obstacle, protocol::response::books::run::Polled, protocol::response::books::run::RunProgress,
+    protocol::response::books::seal::AnySeal, protocol::response::books::seal::EpochResult, protocol::response::books::seal::EpochSealed,
+    protocol::response::books::seal::SealName, protocol::response::books::statement::Booking, protocol::response::books::write::Accepted,
+    protocol::response::books::write::AcceptedContracts, protocol::response::books::write::AcceptedItems, protocol::response::books::write::AcceptedOrders,
+    protocol::response::books::write::Approved, protocol::response::books::write::AutosealResult, protocol::response::books::write::Roster,
+    protocol::response::books::write::SealId, protocol::response::books::write::SetMany, protocol::response::books::write::Settled,
+    protocol::response::books::write::Written, protocol::response::node::access::KeyLimits, protocol::response::node::access::ListedGrant,
+    protocol::response::node::access::ListedKey, protocol::response::node::access::Policy, protocol::response::node::access::Rights,
+    protocol::response::node::certificate::AwaitedCertificate, protocol::response::node::cluster::Agreed, protocol::response::node::cluster::CertifiedEpoch,
     protocol::response::node::cluster::GenesisNode, protocol::response::node::cluster::Obeyed, protocol::response::node::cluster::Readiness,
     protocol::response::node::events::Leader, protocol::response::node::keys::Jwk, protocol::response::node::keys::JwtOptions,
     protocol::response::node::keys::KeyId, protocol::response::node::keys::Keys, protocol::response::node::keys::VoterKey,
@@ -1917,7 +1918,7 @@ calls!(Unit: is_power(Unit) -> bool);
 implements!(Unit: Clone, Copy, Debug, DeserializeOwned, Display, Eq, PartialEq, Send, Serialize, Sync);
 items!(meters::Unit: Wh KWh MWh W KW MW);
 methods!(meters::Unit: is_power);
-variants!(Unit: Wh {} KWh {} MWh {} W {} KW {} MW {});
+variants!(Unit: Wh {} KWh {} MWh {} W {} KW {} MW {} Ws {});
 builds!(Value: meter: Arc<str>, epoch: u64, drawn: i64, label: Arc<str>, estimated: bool, line: u64);
 implements!(Value: Clone, Debug, Eq, PartialEq, Send, Serialize, Sync);
 literal!(meters::Value: meter epoch drawn label estimated line);
@@ -2372,9 +2373,11 @@ reads!(protocol::response::books::balance::Sealed: balance: OpenBalance, audit_i
     market: Option<MarketDelivery>);
 implements!(protocol::response::books::balance::Served: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(protocol::response::books::balance::Served: contract_id: String, energy: i64, total: Option<i64>, reason: Option<String>);
-items!(protocol::response::books::bill: BillWithProof);
+items!(protocol::response::books::bill: BillWithProof EstimatedPartner);
 implements!(BillWithProof: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-reads!(BillWithProof: bill: Bill, proof: proofs::bill::Proof);
+reads!(BillWithProof: bill: Bill, proof: proofs::bill::Proof, estimated_partners: Vec<EstimatedPartner>);
+implements!(EstimatedPartner: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
+reads!(EstimatedPartner: asset: String, epochs: u64, first: u64, last: u64);
 items!(protocol::response::books::community: Communities CommunityLayout Documents ListedCommunity ListedDocument ListedRun RecordedRuns);
 implements!(Communities: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Communities: communities: Vec<ListedCommunity>);
@@ -2426,7 +2429,7 @@ reads!(OpenAsset: asset_id: String, late: bool, error: Option<ErrorDetail>);
 items!(protocol::response::books::market: ClearingCertificate Curves FilledOrder LimitOrder MarketDescription MemberFill MemberOrders OpenEpoch OrderBook
     PriceLevel ProvedClearing Summary Terms);
 implements!(ClearingCertificate: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-reads!(ClearingCertificate: proof: ClearingProof, generation: Option<GenerationProof>);
+reads!(ClearingCertificate: proof: ClearingProof, generation: Option<GenerationProof>, links: Option<EncodedLinks>);
 implements!(Curves: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Curves: demand: Vec<PriceLevel>, supply: Vec<PriceLevel>);
 implements!(FilledOrder: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
@@ -2466,11 +2469,13 @@ implements!(Ignored: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, 
 variants!(Ignored: Repeated {} NotNewer {} Lower {});
 implements!(Tariffs: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Tariffs: virtual_1: Option<Sum>, virtual_2: Option<Sum>, co2eq: Sum);
-items!(protocol::response::books::proof: DecodedSeal SealProof);
+items!(protocol::response::books::proof: DecodedSeal SealProof EncodedLinks);
 implements!(DecodedSeal: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(DecodedSeal: claims: serde_json::Value, verified: bool, node: Option<NodeId>);
+calls!(EncodedLinks: new(&Links) -> EncodedLinks, decode(&EncodedLinks) -> Option<Links>);
+implements!(EncodedLinks: Clone, Debug, Default, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 implements!(SealProof: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-reads!(SealProof: proof: Proof, generation: Option<GenerationProof>);
+reads!(SealProof: proof: Proof, generation: Option<GenerationProof>, links: Option<EncodedLinks>);
 items!(protocol::response::books::run: BillingRun Checked Completeness Day Epochs MemberInvoice MeterDays Obstacle Polled Proofs RunProgress);
 implements!(BillingRun: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(BillingRun: number: u32, recorded: bool, entry: u64, root: Option<Hex>, completeness: protocol::response::books::run::Completeness, invoices:
@@ -2543,7 +2548,7 @@ implements!(Settled: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Settled: index: u64, statement: Option<Booking>, autoseal: Option<AutosealResult>);
 implements!(Written: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Written: index: u64, valid_from: Option<u64>);
-items!(protocol::response::node: access cluster events keys pending status);
+items!(protocol::response::node: access cluster events keys pending status certificate);
 items!(protocol::response::node::access: KeyLimits Limits ListedGrant ListedKey Policy Rights Settings Usage);
 implements!(KeyLimits: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(KeyLimits: in_force: bool, defaults: protocol::response::node::access::Limits, keys: Vec<ListedKey>, next: Option<usize>);
@@ -2560,6 +2565,9 @@ implements!(protocol::response::node::access::Settings: Clone, Debug, Deserializ
 reads!(protocol::response::node::access::Settings: epoch_duration: String, root: String, cluster: Hex, jwt_algorithm: String, jwt_type: String);
 implements!(protocol::response::node::access::Usage: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(protocol::response::node::access::Usage: memory_bytes: u64, unsealed_bytes: u64, oldest_unsealed_epoch: Option<u64>, outcome_bytes: u64);
+items!(protocol::response::node::certificate: AwaitedCertificate);
+implements!(AwaitedCertificate: Clone, Debug, DeserializeOwned, Display, Eq, PartialEq, Send, Serialize, Sync);
+reads!(AwaitedCertificate: block: u64, signatures: usize, needed: usize, missing: Vec<NodeId>);
 items!(protocol::response::node::cluster: Agreed CertifiedEpoch Genesis GenesisNode Node Nodes Obeyed Readiness Unlinked);
 calls!(Agreed: includes(&Agreed, NodeId) -> bool);
 implements!(Agreed: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
@@ -2649,7 +2657,8 @@ reads!(protocol::response::node::status::Status: cluster: Hex, generation: Optio
     members: Option<Vec<protocol::response::node::status::Member>>, changing: bool, former_members: Vec<NodeId>, seal: Option<SealSettings>, time:
     Option<TimeStatus>, recent_elections: Option<usize>, timing: Option<TimingSettings>, refusing_values: Option<String>, host: Option<Host>, disk_wait_ms:
     Option<u64>, disk_hung: bool, unendorsed: Option<usize>, actors: Option<protocol::response::node::status::Actors>, checkpoints: Option<Checkpoints>,
-    overdue_epoch: Option<u64>, needs_gateway_key: Option<bool>, certification_blocked: Option<String>, unknown_keys: Option<Vec<PresentedKey>>);
+    overdue_epoch: Option<u64>, needs_gateway_key: Option<bool>, certification_blocked: Option<String>, unknown_keys: Option<Vec<PresentedKey>>,
+    awaited_certificate: Option<AwaitedCertificate>, configured_cluster: Option<Hex>);
 implements!(TimeStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(TimeStatus: lag_ms: Option<i64>, skew_ms: Option<i64>, jump_blocked_by: Vec<NodeId>);
 implements!(TimingSettings: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
@@ -2907,7 +2916,7 @@ implements!(Group: Send, Sync);
 literal!(study::Hours: from until buy sell grid grid_community);
 calls!(Indicators: self_sufficiency(&Indicators) -> Option<f64>, self_consumption(&Indicators) -> Option<f64>);
 implements!(Indicators: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-reads!(Indicators: covered: i64, supplied: i64, saving: i64, saving_by_trading: i64);
+reads!(Indicators: covered: i64, supplied: i64, saving: i64, saving_by_trading: i64, unserved: i64, curtailed: i64);
 builds!(InputsFound: compared: usize, listed: usize);
 implements!(InputsFound: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
 builds!(Intensity: 0: i64);
