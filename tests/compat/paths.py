@@ -1,11 +1,6 @@
 """Adds a build's public items to `paths/released.rs`, which compiles only while they can be used as before.
 
-In a checkout of the build that is to be kept:
-
-    RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps
-    python3 tests/compat/paths.py target/paths/doc
-
-The macros are in `paths.rs` beside this file.
+`record.sh` runs it on the folder with rustdoc's JSON files. The macros are in `paths.rs` beside this file.
 """
 
 import json
