@@ -1,13 +1,14 @@
 //! The log lines that a replica emits.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
-use tracing::Level;
+use tracing::level_filters::LevelFilter;
 use tracing::subscriber::DefaultGuard;
+use tracing::{Dispatch, Level};
 
 use super::replica_faults::{founded, write};
 use super::{Journal, Links};
@@ -31,6 +32,10 @@ impl io::Write for Lines {
 impl Lines {
     /// Collects this thread's lines until the guard is dropped.
     pub(super) fn capture() -> (Lines, DefaultGuard) {
+        // With only one subscriber in the process, `tracing` lets the first thread that reaches a log statement decide for all
+        // threads whether it is enabled. That thread may belong to a test that captures nothing.
+        static SECOND: OnceLock<Dispatch> = OnceLock::new();
+        SECOND.get_or_init(|| tracing_subscriber::fmt().with_max_level(LevelFilter::OFF).into());
         let lines = Lines::default();
         let writer = lines.clone();
         let subscriber = tracing_subscriber::fmt()
@@ -47,6 +52,15 @@ impl Lines {
         let own = text.lines().filter(|line| line.contains(" raft::"));
         own.map(str::to_owned).collect()
     }
+}
+
+#[test]
+fn a_line_is_captured_although_another_thread_logged_it_first() {
+    let (lines, _guard) = Lines::capture();
+    let log = || tracing::warn!("on two threads");
+    std::thread::spawn(log).join().expect("no panic");
+    log();
+    assert_eq!(lines.take().len(), 1);
 }
 
 #[tokio::test(start_paused = true)]
