@@ -75,10 +75,9 @@ fn assert_round_trip(path: &Path) {
         let serialized: toml::Table = fault.to_step(*at_ms).parse().expect("TOML");
         assert_eq!(Some(&serialized), written.as_table());
     }
-    assert_eq!(
-        case.expect.len(),
-        file["expect"].as_array().expect("expectations").len()
-    );
+    // Each program is expected to succeed.
+    let count = |key: &str| file.get(key).map_or(0, |list| list.as_array().expect(key).len());
+    assert_eq!(case.expect.len(), count("expect") + count("program"));
 }
 
 #[test]
