@@ -42,6 +42,7 @@ impl Archive {
     /// at startup, once known; catching up to it takes priority.
     pub(super) async fn run(&self, ready_at: watch::Receiver<Option<u64>>) -> io::Error {
         let _guard = ArchiverGuard(self);
+        self.running.store(true, Ordering::Release);
         loop {
             self.due.notified().await;
             if let Err(error) = self.archive_all(&ready_at).await {
@@ -194,6 +195,7 @@ impl Drop for ArchiverGuard<'_> {
     fn drop(&mut self) {
         let archive = self.0;
         let ledger = archive.ledger.read();
+        archive.running.store(false, Ordering::Release);
         archive.at_work.store(false, Ordering::Release);
         archive.measure(&ledger);
     }

@@ -67,7 +67,9 @@ pub(crate) struct Archive {
     planned: AtomicBool,
     /// Set if epochs were loaded for the current entries, which may leave them unchanged.
     loaded: AtomicBool,
-    /// Whether the archiver is evicting epochs.
+    /// Whether the archiver has started and not stopped.
+    running: AtomicBool,
+    /// Whether the archiver is evicting epochs, or has been woken to do so.
     at_work: AtomicBool,
     /// Whether entries must wait for an eviction. Set only while `at_work` is; both change only under the ledger's lock or after
     /// the archiver has stopped.
@@ -139,6 +141,7 @@ impl Archive {
             due: Notify::new(),
             planned: AtomicBool::new(false),
             loaded: AtomicBool::new(false),
+            running: AtomicBool::new(false),
             at_work: AtomicBool::new(false),
             full: watch::Sender::new(false),
             leaving: Mutex::default(),
@@ -192,9 +195,19 @@ impl Archive {
         let loaded = self.loaded.swap(false, Ordering::AcqRel);
         let planned = self.planned.swap(false, Ordering::AcqRel);
         if certified || planned || loaded {
-            self.due.notify_one();
-            self.measure(ledger);
+            self.wake_archiver(ledger);
         }
+    }
+
+    /// Wakes the archiver. If memory is full and it has a task, entries wait from now on: on a busy machine, many batches could be
+    /// applied before it is scheduled.
+    fn wake_archiver(&self, ledger: &Ledger) {
+        self.due.notify_one();
+        let idle = self.running.load(Ordering::Acquire) && !self.at_work.load(Ordering::Acquire);
+        if idle && ledger.next_archive_task().is_some() {
+            self.at_work.store(true, Ordering::Release);
+        }
+        self.measure(ledger);
     }
 
     /// Returns a future that waits for capacity for more entries, or `None` if there is capacity now.

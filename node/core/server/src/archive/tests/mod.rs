@@ -553,6 +553,23 @@ async fn entries_wait_until_the_archiver_has_freed_enough_memory() {
     assert!(archive.room().is_none());
 }
 
+#[tokio::test]
+async fn entries_wait_for_an_archiver_that_has_not_been_scheduled_yet() {
+    let directory = place();
+    let (_ready_at, ready) = watch::channel(Some(0));
+    let (archive, _feed) = archive_of(story().ledger, directory.path());
+    let mut archiver = std::pin::pin!(archive.run(ready));
+    assert!(futures::poll!(&mut archiver).is_pending());
+    assert!(archive.room().is_none(), "nothing has woken the archiver");
+    archive.applied(&mut archive.ledger.write(), true);
+    let room = archive.room().expect("there is no room");
+    tokio::select! {
+        error = archiver => panic!("the archiver stopped: {error}"),
+        room = tokio::time::timeout(SOON, room) => room.expect("there is room in the end"),
+    }
+    assert!(!FULL.is_full(archive.ledger.read().memory_usage()));
+}
+
 #[test]
 fn entries_do_not_wait_for_an_archiver_that_has_failed() {
     let directory = tempfile::tempdir().expect("a directory");
