@@ -264,7 +264,7 @@ impl Archive {
     /// Records that the ledger was replaced from a snapshot.
     pub(crate) fn restored(&self, ledger: &mut Ledger) {
         self.plan(ledger);
-        self.due.notify_one();
+        self.wake_archiver(ledger);
     }
 
     fn feed(&self, event: ApplyEvent) {

@@ -457,15 +457,6 @@ async fn archived(
     (archive, feed)
 }
 
-/// Asserts that there is no capacity once the archiver has started, then waits until there is.
-async fn wait_for_room(archive: &Archive) {
-    tokio::task::yield_now().await;
-    let room = archive.room().expect("there is no room");
-    tokio::time::timeout(SOON, room)
-        .await
-        .expect("there is room in the end");
-}
-
 /// Reports applied entries that certified nothing, and returns whether the archiver was notified.
 fn applied(archive: &Archive, ledger: &mut Ledger) -> bool {
     archive.plan(ledger);
@@ -535,39 +526,22 @@ async fn entries_wait_until_the_archiver_has_freed_enough_memory() {
     assert!(FULL.is_full(archive.ledger.read().memory_usage()));
     archive.applied(&mut archive.ledger.write(), true);
     assert!(archive.room().is_none(), "nobody is there to make room");
-    let waiting = async {
-        wait_for_room(&archive).await;
-        let ledger = archive.ledger.read();
-        assert!(
-            !FULL.is_full(ledger.memory_usage()),
-            "{:?}",
-            ledger.memory_usage()
-        );
-        assert!(ledger.archived_epochs().next().is_some());
-    };
-    tokio::select! {
-        biased;
-        error = archive.run(ready) => panic!("the archivist ends: {error}"),
-        () = waiting => {}
-    }
-    assert!(archive.room().is_none());
-}
-
-#[tokio::test]
-async fn entries_wait_for_an_archiver_that_has_not_been_scheduled_yet() {
-    let directory = place();
-    let (_ready_at, ready) = watch::channel(Some(0));
-    let (archive, _feed) = archive_of(story().ledger, directory.path());
+    // Consume the wake-up, so that the first poll only starts the archiver.
+    assert!(archive.due.notified().now_or_never().is_some());
     let mut archiver = std::pin::pin!(archive.run(ready));
     assert!(futures::poll!(&mut archiver).is_pending());
-    assert!(archive.room().is_none(), "nothing has woken the archiver");
+
+    // Entries wait even before the archiver is scheduled again.
     archive.applied(&mut archive.ledger.write(), true);
     let room = archive.room().expect("there is no room");
     tokio::select! {
         error = archiver => panic!("the archiver stopped: {error}"),
         room = tokio::time::timeout(SOON, room) => room.expect("there is room in the end"),
     }
-    assert!(!FULL.is_full(archive.ledger.read().memory_usage()));
+    let held = archive.ledger.read().memory_usage();
+    assert!(!FULL.is_full(held), "{held:?}");
+    assert!(archive.ledger.read().archived_epochs().next().is_some());
+    assert!(archive.room().is_none());
 }
 
 #[test]
