@@ -104,6 +104,16 @@ def links(page: Page, _url: str) -> None:
     all_agree(page, "1 kWh for 12.5 ct")
 
 
+def clicking(page: Page, _url: str) -> None:
+    """A second click on a node undoes the first, whatever else is cut off, and one link of a cut-off node can be mended."""
+    one, two = len(NODES) - 1, 2 * len(NODES) - 3
+    for button, broken in [("node-2", one), ("node-3", two), ("node-2", one), ("node-3", 0), ("node-3", one), ("link-1-3", one - 1)]:
+        page.locator(f"#{button}").click()
+        expect(page.locator(".link.broken")).to_have_count(broken)
+    page.locator("[data-node='3']").get_by_role("button", name="Repair").click()
+    expect(page.locator("#health")).to_contain_text("Healthy")
+
+
 def reloading(page: Page, _url: str) -> None:
     """The trade and the form's values outlast a reload."""
     page.reload()
@@ -134,8 +144,10 @@ def two_cut_off(page: Page, url: str) -> None:
     expect(page.get_by_text("too few nodes have signed")).to_contain_text(missing)
 
     page.goto(f"{url}/#/")
-    for node in (4, 5):
-        call(url, "break", node=node, harm="mend")
+    expect(page.locator("#health")).to_contain_text("This fault was injected")
+    for node, left in [(4, 4), (5, 0)]:
+        page.locator(f"#node-{node}").click()
+        expect(page.locator(".link.broken")).to_have_count(left)
     all_agree(page, "1.6 kWh for 20 ct")
     expect(page.locator("body")).not_to_contain_text("of 4 signatures")
     submit(page, {USED: "1"})
@@ -261,7 +273,7 @@ def main(url: str, folder: str | None = None) -> None:
         if folder:
             pictures(page, folder)
         else:
-            for step in (demonstration, desktop, links, reloading, two_cut_off, typing, forgery, miscalculation, phone, second_buyer, lists):
+            for step in (demonstration, desktop, links, clicking, reloading, two_cut_off, typing, forgery, miscalculation, phone, second_buyer, lists):
                 step(page, url)
         browser.close()
     assert not troubles, troubles

@@ -49,7 +49,7 @@ pub enum FaultKind {
     Wrong,
     /// Stop it gracefully, handing over leadership
     Stop,
-    /// Kill it at once, as in a power cut
+    /// Kill its process at once; the operating system keeps what it has written
     Kill,
     /// Remove all its faults, and start it if it is down
     Mend,

@@ -2,8 +2,9 @@
 // `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`,
 // `#/assets/OFFSET`, `#/contracts/OFFSET`.
 
-import { ZONE, cluster, h, number, time } from './base.js'
+import { ZONE, cluster, genesis, h, number, time } from './base.js'
 import { asset } from './asset.js'
+import { faults } from './break.js'
 import { assets, contracts } from './directory.js'
 import { epoch } from './epoch.js'
 import { isInGesture } from './gesture.js'
@@ -25,7 +26,9 @@ const say = (target, text) => { if (target.textContent !== text) target.textCont
 async function status() {
   const line = element('health')
   try {
-    const { bad, text } = health(await cluster())
+    const survey = await cluster()
+    const mayBeInjected = health(survey).bad && (await genesis()).development
+    const { bad, text } = health(survey, mayBeInjected ? await faults() : undefined)
     line.className = bad ? 'bad' : 'good'
     say(line, text)
   } catch (error) {

@@ -9,11 +9,11 @@ import { marketSections, readMarkets } from './market.js'
 import { assetTable, readRules } from './directory.js'
 import { dayOf, daySection, isSealed } from './panels/day.js'
 import { network } from './panels/network.js'
-import { awaitedCertificate, isBehind, isUnlisted, newestBlock, role } from './panels/standing.js'
+import { awaitedCertificate, isBehind, isCut, isUnlisted, newestBlock, role } from './panels/standing.js'
 import { readTrade, tradePanel } from './panels/trade.js'
 
-/** What is wrong comes first, in a sentence, with what to do. */
-export function health({ nodes, agreed, agreement }) {
+/** What is wrong comes first, in a sentence, with what to do. `faults` are the injected ones. */
+export function health({ nodes, agreed, agreement }, faults) {
   const call = list => named(list.map(node => node.node)).replace('n', 'N')
   const one = (list, word, words) => list.length === 1 ? word : words
   const [silent, alarmed] = [nodes.filter(node => !node.status && !isUnlisted(node)), nodes.filter(node => node.status?.alarms.length)]
@@ -21,14 +21,17 @@ export function health({ nodes, agreed, agreement }) {
   const cutOff = nodes.filter(node => node.status && !node.status.majority && !hung.includes(node))
   const well = nodes.filter(node => node.status?.missing.length === 0)
   const starting = nodes.filter(node => node.status?.missing.length && !alarmed.includes(node) && !cutOff.includes(node) && !hung.includes(node))
+  const isInjected = cutOff.some(({ node }) => faults?.delays.length > 0 || nodes.some(other => isCut(node, other.node, faults)))
+  // Where faults can be injected, all nodes share one machine, so there is no network to check.
+  const remedy = isInjected ? 'This fault was injected: mend it on the overview' : faults ? 'No link is cut' : 'Check the network'
   const said = []
   if (agreed?.differ.length) said.push(`${agreement} Check their logs.`)
-  if (!well.length) said.push(`Writes are unavailable: too few nodes can reach each other.${silent.length || hung.length ? '' : ' Check the network between them.'}`)
+  if (!well.length) said.push(`Writes are unavailable: too few nodes can reach each other.${silent.length || hung.length ? '' : ` ${remedy}.`}`)
   if (alarmed.length) said.push(`${call(alarmed)} raised an alarm and stopped signing. Check ${one(alarmed, 'its log', 'their logs')}. Alarm: ${alarmed[0].status.alarms[0]}.`)
   if (silent.length) said.push(`${call(silent)} ${one(silent, 'is', 'are')} not responding. Restart ${one(silent, 'it', 'them')}; catch-up is automatic.`)
   if (hung.length) said.push(`${call(hung)}: ${hung[0].status.missing[0]}.`)
   if (cutOff.length && well.length) {
-    said.push(`${call(cutOff)} ${one(cutOff, 'is', 'are')} cut off from the leader. Check the network; catch-up is automatic.`)
+    said.push(`${call(cutOff)} ${one(cutOff, 'is', 'are')} cut off from the leader. ${remedy}; catch-up is automatic.`)
   }
   if (starting.length && well.length) said.push(`${call(starting)}: ${starting[0].status.missing[0]}.`)
   const unlisted = nodes.filter(isUnlisted)

@@ -41,14 +41,21 @@ const injecting = commands => async () => {
 
 const misses = (one, other) => one.status ? one.status.members?.some(member => member.node === other.node && member.unreachable) : !isUnlisted(one)
 
+/** A fault of a whole node can be cleared only as a whole, so the other links of a node that was cut off are cut again. */
+function linkRepairs(ends, all, faults) {
+  const isolated = ends.filter(node => isIsolated(node, faults))
+  const others = all.filter(other => !ends.includes(other))
+  const cuts = isolated.filter(node => faults.nodes[node].includes('cut')).flatMap(node => others.map(other => ({ node, other, harm: 'cut' })))
+  return [...isolated.map(node => ({ node, harm: 'mend' })), ...cuts]
+}
+
 /** A link's line, and its button at the fraction `along` of its length. */
-function link(a, b, along, faults) {
+function link(a, b, along, all, faults) {
   const isBroken = faults ? isCut(a.node, b.node, faults) : misses(a, b) || misses(b, a)
   const ends = { x1: `${a.x}%`, y1: `${a.y}%`, x2: `${b.x}%`, y2: `${b.y}%` }
   const line = svg('g', { class: isBroken ? 'link broken' : 'link' }, svg('line', ends))
   if (!faults) return { line }
-  // A fault of a whole node can be cleared only as a whole.
-  const repairs = [a.node, b.node].filter(node => isIsolated(node, faults)).map(node => ({ node, harm: 'mend' }))
+  const repairs = linkRepairs([a.node, b.node], all, faults)
   const onclick = injecting([...repairs, { node: a.node, other: b.node, harm: isBroken ? 'mend' : 'cut' }])
   line.appendChild(svg('line', { ...ends, class: 'target' })).addEventListener('click', onclick)
   const label = `${isBroken ? 'Mend' : 'Cut'} the link between nodes ${a.node} and ${b.node}`
@@ -66,11 +73,10 @@ function disc(one, survey, faults) {
   const content = [h('b', {}, `Node ${node}`), ' ', h('small', {}, word), ' ', mark && h('span', { class: `badge ${mark[0]}` }, mark[1])]
   const attributes = { id: `node-${node}`, class: `disc ${kind}`, style: placed(one) }
   if (!faults || !others.length) return h('div', attributes, content)
-  // Each link is cut separately, so that each can be mended separately.
-  const [title, commands] = isAlone || faults.nodes[node]
-    ? [`Mend node ${node}`, [{ node, harm: 'mend' }]]
-    : [`Cut node ${node} off`, others.map(other => ({ node, other, harm: 'cut' }))]
-  return h('button', { ...attributes, title, onclick: injecting(commands) }, content)
+  // The fault belongs to the node and not to its links, so that mending one node leaves another cut off.
+  const hasFault = faults.nodes[node] || (isAlone && faults.links.some(ends => ends.includes(node)))
+  const [title, harm] = hasFault ? [`Mend node ${node}`, 'mend'] : [`Cut node ${node} off`, 'cut']
+  return h('button', { ...attributes, title, onclick: injecting([{ node, harm }]) }, content)
 }
 
 /** Draws the response of `cluster.nodes`. Without `faults`, nothing can be clicked. */
@@ -78,7 +84,8 @@ export function network(survey, faults) {
   const nodes = ring(survey.nodes.length).map((place, at) => ({ ...survey.nodes[at], ...place }))
   // The links between opposite nodes all cross in the middle.
   const along = distance => nodes.length > 2 && 2 * distance === nodes.length ? 0.3 : 0.5
-  const links = nodes.flatMap((a, at) => nodes.slice(at + 1).map((b, between) => link(a, b, along(between + 1), faults)))
+  const all = nodes.map(({ node }) => node)
+  const links = nodes.flatMap((a, at) => nodes.slice(at + 1).map((b, between) => link(a, b, along(between + 1), all, faults)))
   return [
     h('div', { class: nodes.length > 3 ? 'network many' : 'network', role: 'group', 'aria-label': 'The nodes and their links' },
       svg('svg', { 'aria-hidden': 'true' }, ...links.map(({ line }) => line)),
