@@ -94,9 +94,18 @@ fn the_number_of_nodes_is_given_once_and_kept_with_the_data() {
         &["founded with 4", "--data"],
     );
     says(&place, "up --nodes 0", 2, &["1..=9"]);
-    for line in ["up --no-demo --once", "up --nodes 4 --no-demo --once"] {
-        says(&place, line, 0, &["4 nodes are ready"]);
-    }
+    let said = says(&place, "up --no-demo --once", 0, &["4 nodes are ready"]);
+    assert!(!said.contains("isn't used"), "{said}");
+
+    let file = place.path("cluster.toml");
+    let text = std::fs::read_to_string(&file).expect("the cluster file");
+    std::fs::write(file, text + "\n[actors]\nbalancing = 3\n").expect("an edit");
+    let parts = [
+        "4 nodes are ready",
+        "cluster.toml has other options",
+        "changes in data/nodes.toml",
+    ];
+    says(&place, "up --nodes 4 --no-demo --once", 0, &parts);
 }
 
 #[test]

@@ -108,6 +108,9 @@ impl Up {
             Some(count) => up_nodes::with_count(cluster, file, data, count.into())?,
             None => (cluster, file),
         };
+        if self.place.cluster.is_none() {
+            up_nodes::warn_of_unused_options(file.as_deref(), data);
+        }
         let (cluster, file) = match self.market {
             true => market::with_short_epochs(cluster, file, data)?,
             false => (cluster, file),

@@ -8,6 +8,7 @@ use super::Failure;
 use super::support::cluster_file;
 use super::support::local_nodes::{at, is_loopback};
 use server::base::config::{Cluster, SHIPPED};
+use server::errln;
 use server::keys::identity;
 
 const HEADER: &str =
@@ -51,6 +52,24 @@ pub(super) fn with_count(
     };
     std::fs::write(&copy, resized(&cluster, &text, count)?).map_err(at(&copy))?;
     cluster_file::find(Some(&copy))
+}
+
+/// Warns if `file` is the copy in `data`, and the options of `./cluster.toml` differ from it.
+pub(super) fn warn_of_unused_options(file: Option<&Path>, data: &Path) {
+    let (original, copy) = (Path::new(cluster_file::HERE), cluster_file::in_data(data));
+    let options = |path: &Path| {
+        let mut table: Table = toml::from_str(&std::fs::read_to_string(path).ok()?).ok()?;
+        table.remove("node");
+        Some(table)
+    };
+    if file == Some(&copy) && original.exists() && options(original) != options(&copy) {
+        errln!(
+            "warning: {} has other options, but isn't used: this cluster was founded with --nodes, and runs on its own copy. Make your \
+             changes in {}.",
+            original.display(),
+            copy.display()
+        );
+    }
 }
 
 /// The built-in cluster file, with `count` nodes if that is given.

@@ -10,7 +10,7 @@ use server::client::trust_ca_file;
 use server::errln;
 
 /// The cluster file in the current directory.
-const HERE: &str = "cluster.toml";
+pub(in crate::cli) const HERE: &str = "cluster.toml";
 /// The default data directory.
 const DATA: &str = "data";
 
