@@ -202,7 +202,7 @@ fn hourly_statistics_land_in_their_hour() {
 /// Each quarter-hour's watt-hours in files that are read together. Those that have the same quarter-hour must agree on it.
 fn together(files: &[Vec<u8>]) -> BTreeMap<u64, i64> {
     let mut layout = Layout::from_toml(SURE).expect("a layout");
-    layout.counters.begin_first_pass();
+    layout.counters.begin_first_pass(Seams::default());
     let ends = Vec::from_iter(files.iter().map(|file| {
         read_by("a", file, &layout)
             .expect("a table")
@@ -257,6 +257,54 @@ fn files_give_what_one_file_with_their_rows_gives() {
 }
 
 #[test]
+fn only_a_wrong_forecast_needs_a_second_pass() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let paths = ["a.csv", "b.csv", "c.csv"].map(|name| folder.path().join(name));
+    let mut layout = Layout::from_toml(SURE).expect("a layout");
+    for (length, step, is_descending) in [
+        (20, 900, false),
+        (500, 300, true),
+        (1_201, 60, false),
+        (1_201, 900, true),
+    ] {
+        let part = |number: i64, base: i64| {
+            let mut rows = Vec::from_iter(
+                (number * length..(number + 1) * length).map(|at| (at * step, base + 30 * at)),
+            );
+            if is_descending {
+                rows.reverse();
+            }
+            text("Time", &rows).into_bytes()
+        };
+        let mut files = [0, 1, 2].map(|number| part(number, 990_000));
+        for (path, file) in paths.iter().zip(&files) {
+            std::fs::write(path, file).expect("a file");
+        }
+        let forecast = Seams::forecast(&paths.each_ref().map(|path| (path.as_path(), &layout)));
+        let mut first_pass = |files: &[Vec<u8>]| {
+            let (mut values, mut ends) = (BTreeMap::new(), Vec::new());
+            for (file, seams) in files.iter().zip(&forecast) {
+                layout.counters.begin_first_pass(seams.clone());
+                let mut read = read_by("a", file, &layout).expect("a table");
+                values.extend(read.values.iter().map(|value| (value.epoch, value.drawn)));
+                ends.push(read.summary.take_counter_ends());
+            }
+            (
+                values,
+                Vec::from_iter(Seams::between(&ends).iter().map(Option::is_some)),
+            )
+        };
+        assert_eq!(
+            first_pass(&files),
+            (together(&files), vec![false; 3]),
+            "{length} rows"
+        );
+        files[2] = part(2, 990_001);
+        assert!(first_pass(&files).1[1], "{length} rows");
+    }
+}
+
+#[test]
 fn a_counter_continues_across_sheets() {
     let readings = Vec::from_iter((0..=60).map(|at| (300 * at, 9_000_000 + 50 * at)));
     let [one, other] = [&readings[..31], &readings[31..]].map(|rows| text("Time", rows));
@@ -268,7 +316,7 @@ fn a_counter_continues_across_sheets() {
 fn a_question_that_no_other_file_settles_is_asked_in_the_second_pass() {
     let file = file(900, 20, |at| (900_000 + 50 * at) * i64::from(at > 0));
     let mut layout = Layout::from_toml(SURE).expect("a layout");
-    layout.counters.begin_first_pass();
+    layout.counters.begin_first_pass(Seams::default());
     let ends = read_by("a", &file, &layout)
         .expect("a table")
         .summary

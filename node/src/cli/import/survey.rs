@@ -38,7 +38,7 @@ pub(super) struct Survey<T> {
 
 impl Settings {
     /// Reads and describes each file, and counts the values that are wanted. Afterwards, the layouts know how each file's counters
-    /// continue in the others. That takes a second pass, so the caller keeps its notes in a state that begins as `unseen`.
+    /// continue in the others. That may take a second pass, so the caller keeps its notes in a state that begins as `unseen`.
     pub(super) fn survey<T>(
         &self,
         paths: &[PathBuf],
@@ -56,19 +56,23 @@ impl Settings {
                 "the label {label:?} can't be both kept and replaced"
             )));
         }
+        let mut forecast = vec![Seams::default(); paths.len()];
         // A pipe can't be read twice.
         if paths.iter().all(|path| path.is_file()) {
-            layouts
-                .iter_mut()
-                .for_each(|layout| layout.counters.begin_first_pass());
+            forecast = Seams::forecast(&Vec::from_iter(
+                paths.iter().map(PathBuf::as_path).zip(layouts.iter()),
+            ));
+            for (layout, seams) in layouts.iter_mut().zip(&forecast) {
+                layout.counters.begin_first_pass(seams.clone());
+            }
         }
         let mut notes = Vec::new();
         let first = self.pass((paths, layouts), unseen(), &is_wanted, &mut notes);
         let survey = first.and_then(|(survey, ends)| {
             let seams = Seams::between(&ends);
             let is_final = seams.iter().all(Option::is_none);
-            for (layout, seams) in layouts.iter_mut().zip(seams) {
-                layout.counters.begin_second_pass(seams.unwrap_or_default());
+            for ((layout, seams), forecast) in layouts.iter_mut().zip(seams).zip(forecast) {
+                layout.counters.begin_second_pass(seams.unwrap_or(forecast));
             }
             if is_final {
                 return Ok(survey);

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use super::seams::Seams;
 use super::{Count, CounterId};
 use crate::base::energy::EPOCH_SECONDS;
 
 /// Bounds the memory for rows in disorder. Further runs of a counter are merged, and so aren't continued within their file.
 const MOST_RUNS: usize = 50_000;
+/// The most readings of a neighbouring file that a counter sees.
+pub(super) const MOST_CONTEXT: usize = 300;
 
 /// The ends of consecutive readings, in order of time. Neither is empty, and each has all readings of a short run.
 #[derive(Clone, Debug)]
@@ -41,12 +44,14 @@ pub struct CounterEnds {
     pub(super) runs: BTreeMap<CounterId, Vec<Run>>,
     /// Whether a question waits for the second pass.
     pub(crate) has_question: bool,
+    /// The seams with which the file was read.
+    pub(crate) forecast: Seams,
 }
 
 impl CounterEnds {
     /// The number of readings beyond a file's end by which a glitch there is judged. Many counters share one budget.
     pub(super) fn context(&self) -> usize {
-        (4_096 / self.runs.len().max(1)).clamp(4, 300)
+        (4_096 / self.runs.len().max(1)).clamp(4, MOST_CONTEXT)
     }
 
     pub(crate) fn add(&mut self, id: &CounterId, counts: &[Count]) {

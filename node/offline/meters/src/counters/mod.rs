@@ -1,6 +1,7 @@
 //! What is known about a file's counters besides their readings: what the user states, and how other files continue them.
 
 pub(crate) mod ends;
+mod forecast;
 pub(crate) mod seams;
 
 use std::str::FromStr;
@@ -45,19 +46,19 @@ pub struct CounterOptions {
     pub(crate) pass: Pass,
 }
 
-/// Files that are read together take two passes, because only the first shows which of them continue each other.
+/// Files that are read together may take two passes, because only the first shows for certain which of them continue each other.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Pass {
     #[default]
     Only,
-    First,
+    First(Seams),
     Second(Seams),
 }
 
 impl CounterOptions {
     /// Lets reports collect what [`Seams::between`] needs. Questions that another file may settle wait for the second pass.
-    pub fn begin_first_pass(&mut self) {
-        self.pass = Pass::First;
+    pub fn begin_first_pass(&mut self, forecast: Seams) {
+        self.pass = Pass::First(forecast);
     }
 
     /// Lets the file's counters continue in the other files.

@@ -19,6 +19,19 @@ pub(crate) struct Seam {
     pub(crate) context: Vec<Count>,
 }
 
+/// Ignores the readings' lines, which count only in their own file.
+impl PartialEq for Seam {
+    fn eq(&self, other: &Self) -> bool {
+        let reading = |count: &Count| (count.at, count.shown, count.estimated);
+        self.at == other.at
+            && self
+                .context
+                .iter()
+                .map(reading)
+                .eq(other.context.iter().map(reading))
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Side {
     Before,
@@ -29,11 +42,11 @@ pub(crate) enum Side {
 type ByEnd = BTreeMap<(CounterId, Side, i64), Seam>;
 
 /// The seams of one file.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Seams(Arc<ByEnd>);
 
 impl Seams {
-    /// The seams of each file that needs a second pass.
+    /// The seams of each file that needs a second pass, because its forecast was wrong or a question waits.
     pub fn between(files: &[CounterEnds]) -> Vec<Option<Self>> {
         let mut counters = BTreeMap::<&CounterId, Vec<(usize, &Run)>>::new();
         for (file, ends) in files.iter().enumerate() {
@@ -56,7 +69,7 @@ impl Seams {
             }
         }
         let if_needed = |(seams, ends): (ByEnd, &CounterEnds)| {
-            (ends.has_question || !seams.is_empty()).then(|| Self(Arc::new(seams)))
+            (ends.has_question || seams != *ends.forecast.0).then(|| Self(Arc::new(seams)))
         };
         seams.into_iter().zip(files).map(if_needed).collect()
     }

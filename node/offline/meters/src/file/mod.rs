@@ -29,13 +29,16 @@ pub(crate) fn read(
 ) -> Result<Report, Error> {
     let mut report = Report::default();
     read_into(name, input, layout, sink, &mut report)?;
+    if let Pass::First(forecast) = &layout.counters.pass {
+        report.counter_ends.forecast = forecast.clone();
+    }
     let is_denied = |one: &&Assumption| one.reason != Reason::Stated && layout.denied.contains(&one.what);
     let is_refused = |one: &&Assumption| layout.no_guess && one.reason == Reason::Guessed && !one.only_warns;
     // What looks like a jump or a restart may be a glitch that began in another file.
     let can_wait = |one: &&Assumption| {
         matches!(
             (&layout.counters.pass, &one.point),
-            (Pass::First, Point::Key(Key::MaxKw | Key::Restarts))
+            (Pass::First(_), Point::Key(Key::MaxKw | Key::Restarts))
         )
     };
     let (waiting, due): (Vec<_>, Vec<_>) = report.assumed.iter().partition(can_wait);

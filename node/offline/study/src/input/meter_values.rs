@@ -230,12 +230,15 @@ impl MeterValues {
         wanted: Option<&BTreeSet<&str>>,
         covered: &mut Coverage,
     ) -> Result<Vec<FileValues>, Error> {
+        let forecast = Seams::forecast(&Vec::from_iter(
+            paths.iter().map(|(path, layout)| (path.as_path(), &**layout)),
+        ));
         let read = |index: usize, seams: Option<Seams>| {
             let (path, mut layout) = (&paths[index].0, (*paths[index].1).clone());
             layout.syntax = meters::Syntax::Layout;
             match seams {
                 Some(seams) => layout.counters.begin_second_pass(seams),
-                None if path.is_file() => layout.counters.begin_first_pass(),
+                None if path.is_file() => layout.counters.begin_first_pass(forecast[index].clone()),
                 // A pipe can't be read twice.
                 None => {}
             }
