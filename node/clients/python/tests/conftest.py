@@ -7,6 +7,14 @@ import pytest
 import gridseal
 
 
+@pytest.fixture(scope="session", autouse=True)
+def empty_directory(tmp_path_factory):
+    """Keeps the commands from finding the `data` of a cluster that was started in the clone."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.chdir(tmp_path_factory.mktemp("cwd"))
+        yield
+
+
 @pytest.fixture(scope="session")
 def command():
     return lambda *arguments: subprocess.run(["gridseal", *arguments], capture_output=True, text=True, check=False)
