@@ -11,7 +11,8 @@ use crate::common::gridseal;
 use crate::common::quiet::wait_for_other_tests;
 
 #[test]
-fn a_short_run_answers_in_the_promised_shape() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_short_run_answers_in_the_promised_shape() {
     wait_for_other_tests();
     let dir = tempfile::tempdir().expect("a temporary directory");
     let place = dir.path().display().to_string();

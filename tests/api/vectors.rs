@@ -192,7 +192,8 @@ fn written_vectors_on_three_nodes() {
 }
 
 #[test]
-fn random_vectors_on_one_node() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_random_vectors_on_one_node() {
     for vector in vectors(|name| name.contains("random")) {
         play(&vector, 1);
     }

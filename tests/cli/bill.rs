@@ -124,7 +124,8 @@ pub(super) fn wait_archived(cluster: &Cluster, node: u64, name: &str) {
 }
 
 #[test]
-fn a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
     let mut cluster = Plan::nodes(3).options("[archive]\nafter_epochs = 0\n").start();
     add_contract(&cluster);
     // The first of these is in October.
@@ -386,7 +387,8 @@ fn a_meter_with_a_gap_is_named_and_a_value_of_zero_is_no_gap() {
 }
 
 #[test]
-fn a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     let mut cluster = Plan::nodes(5).start();
     add_contract(&cluster);
     trade(&cluster, &[1, 2, 3, 4, 5], &[NOVEMBER], 400);

@@ -85,7 +85,8 @@ fn elm(edits: &[(&str, &str)]) -> Cluster {
 }
 
 #[test]
-fn a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
     let cluster = elm(&[]);
     import(&cluster, "m-flat.csv m-load.csv");
     assert_says(bill(&cluster, "2024-09"), 0, &["warning: nobody fed in"]);
@@ -149,7 +150,8 @@ fn a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
 }
 
 #[test]
-fn doubtful_files_stop_an_import_or_give_a_warning() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
     // A default currency would be a warning too.
     let cluster = elm(&[("'elm'", "'elm'\ncurrency = 'EUR'")]);
     import(&cluster, "");
@@ -198,7 +200,8 @@ fn doubtful_files_stop_an_import_or_give_a_warning() {
 }
 
 #[test]
-fn a_declared_direction_does_not_hide_doubtful_values() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_declared_direction_does_not_hide_doubtful_values() {
     let cluster = elm(&[
         ("['R']", "[{ id = 'R', direction = 'net' }]"),
         ("['F']", "[{ id = 'F', direction = 'drawn' }]"),
@@ -245,7 +248,8 @@ fn a_digit_does_not_make_a_name_a_code() {
 }
 
 #[test]
-fn documents_state_each_vat_rate_and_what_they_amend() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_documents_state_each_vat_rate_and_what_they_amend() {
     let rates = "vat = '20 %'\nvat_community = '10 %'\nmonthly_community = '30 EUR'\n[sharing]\nvat = true";
     let cluster = elm(&[
         ("[sharing]", rates),
@@ -327,7 +331,8 @@ fn a_partner_that_occurs_only_in_a_correction_has_its_name() {
 }
 
 #[test]
-fn further_communities_have_their_own_numbers_and_decimals() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_further_communities_have_their_own_numbers_and_decimals() {
     let cluster = elm(&[
         ("20 ct", "2513.17 ct"),
         (

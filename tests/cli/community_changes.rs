@@ -65,7 +65,8 @@ fn edits_are_shown_and_applied_once_the_cluster_has_rules_3() {
 }
 
 #[test]
-fn apply_outlasts_the_leader() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_apply_outlasts_the_leader() {
     let mut cluster = Plan::nodes(3).rules(3).start();
     // Each end of a membership is an action of its own.
     let members: Vec<_> = (0..600)

@@ -49,7 +49,8 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
 }
 
 #[test]
-fn what_is_broken_among_five_nodes_is_noticed_and_mended() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_what_is_broken_among_five_nodes_is_noticed_and_mended() {
     break_and_mend(5, "1, 2, 3, 4 and 5", "1, 3, 4 and 5");
 }
 

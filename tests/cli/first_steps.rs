@@ -120,7 +120,8 @@ fn call_without_an_action_lists_each_on_a_line() {
 }
 
 #[test]
-fn missing_and_additional_nodes_are_explained() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_missing_and_additional_nodes_are_explained() {
     let place = UpDirectory::new();
     let file = place.path("cluster.toml").display().to_string();
     let nodes = [1, 2, 3, 4, 5, 6].map(|id| NodeAddresses::free(id).expect("free ports"));

@@ -377,7 +377,8 @@ fn intercept(api: String, action: &str) -> (String, Receiver<Held>) {
 }
 
 #[test]
-fn a_final_run_is_recorded_once_whenever_the_leader_is_killed() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_final_run_is_recorded_once_whenever_the_leader_is_killed() {
     let mut cluster = street(3, "12:15");
     NOON.iter().for_each(|epoch| book(&cluster, *epoch, &SUNNY));
     // While it computes, while it records, after it has recorded, and while it hands out proofs.

@@ -68,7 +68,8 @@ fn await_amount(cluster: &Cluster, asset: &str, amount: &str) {
 }
 
 #[test]
-fn the_nodes_reseal_archived_epochs_also_after_a_restart() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_nodes_reseal_archived_epochs_also_after_a_restart() {
     let mut cluster = Plan::nodes(1).rules(2).options(ARCHIVE).start();
     book_values(&cluster);
     assert_says(on_day(&cluster, &["seal"]), 0, &["70 of 96 epochs"]);
@@ -133,7 +134,8 @@ fn a_held_firm_contract_is_visible_and_is_sealed_once_it_can_be() {
 }
 
 #[test]
-fn without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed() {
     let cluster = Plan::nodes(3).options(ARCHIVE).start();
     book_values(&cluster);
     buy_firm(&cluster);

@@ -113,7 +113,8 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
 }
 
 #[test]
-fn a_cluster_comes_to_the_same_figures_and_signs_them() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     let cluster = Plan::nodes(3).rules(1).start();
     let place = |name: &str| cluster.path(name).display().to_string();
     std::fs::write(place("neighbours.toml"), NEIGHBOURS).expect("written");

@@ -193,7 +193,8 @@ fn proof_holds(place: &Path) {
 }
 
 #[test]
-fn the_demonstration_runs_once_and_is_found_again() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_demonstration_runs_once_and_is_found_again() {
     let place = UpDirectory::new();
     let (code, first, error) = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{first}{error}");
@@ -255,7 +256,8 @@ fn two_runs_of_the_demonstration_give_the_same_books() {
 }
 
 #[test]
-fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booking_twice() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booking_twice() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "48"]);
     running.until("The community week");
@@ -278,7 +280,8 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
 }
 
 #[test]
-fn an_interrupted_set_up_of_the_street_is_completed() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_an_interrupted_set_up_of_the_street_is_completed() {
     let place = UpDirectory::with_nodes(1);
     let mut running = place.start(&["--no-demo"]);
     running.until("Ctrl-C stops the nodes");

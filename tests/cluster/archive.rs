@@ -111,7 +111,8 @@ fn names(directory: &Path) -> Vec<String> {
 
 /// The files hold each row once, so the same files mean that no row is there twice.
 #[test]
-fn all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot_transfer() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot_transfer() {
     let options = "[log]\nkeep_entries = 5\n[archive]\nafter_epochs = 8\n";
     let mut cluster = Plan::nodes(3).options(options).start();
     let body = json!({"assetId": "pv", "balancerule": {"to": "seller"}});
@@ -178,7 +179,8 @@ fn all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot_tran
 
 /// A counter is read once a month, and the epochs between went into the archive long ago.
 #[test]
-fn a_reading_reaches_back_over_more_archived_epochs_than_may_come_back_at_once() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_reading_reaches_back_over_more_archived_epochs_than_may_come_back_at_once() {
     const FIRST: u64 = 1_900_000;
     const COUNT: u64 = 90;
     let cluster = Plan::nodes(1).options("[archive]\nafter_epochs = 0\n").start();

@@ -89,7 +89,8 @@ fn a_cluster_turns_tls_on_node_by_node_under_writes() {
 }
 
 #[test]
-fn keys_are_replaced_and_nodes_join_and_leave_under_tls() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_keys_are_replaced_and_nodes_join_and_leave_under_tls() {
     // With two voters, any node that is locked out stops the cluster.
     let mut cluster = Plan::nodes(2).options(&peers("required")).start();
     // Node 1 gets its new key while it runs, and node 2 is restarted too early.

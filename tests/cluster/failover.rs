@@ -139,7 +139,8 @@ fn the_leader_is_killed_under_load_and_nothing_is_lost_or_doubled() {
 }
 
 #[test]
-fn a_leader_whose_process_is_gone_is_not_waited_for() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_leader_whose_process_is_gone_is_not_waited_for() {
     // For want of heartbeats nobody would stand for election within 30 s: the lease of 20 s, and 10 s more.
     let mut cluster = Plan::nodes(3)
         .options("[timing]\nelection_min_ms = 10000\nelection_max_ms = 20000\n")
@@ -162,7 +163,8 @@ fn a_leader_whose_process_is_gone_is_not_waited_for() {
 }
 
 #[test]
-fn all_nodes_are_killed_at_once_and_everything_acknowledged_is_there() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_all_nodes_are_killed_at_once_and_everything_acknowledged_is_there() {
     let mut cluster = Plan::nodes(3).start();
     let last = Load::run_while(&mut cluster, 4, |cluster, load| {
         for _ in 0..2 {

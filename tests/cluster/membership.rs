@@ -228,7 +228,8 @@ fn a_mistyped_id_costs_no_node_its_key_and_status_shows_a_key_that_is_not_regist
 }
 
 #[test]
-fn a_voter_that_joined_later_moves_and_leads() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_voter_that_joined_later_moves_and_leads() {
     let mut cluster = Plan::nodes(2).start();
     add_voter(&mut cluster, 3);
     let leads_from_there = |cluster: &Cluster, at| {

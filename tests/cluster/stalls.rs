@@ -35,7 +35,8 @@ fn lose_two_nodes(cluster: &mut Cluster) {
 }
 
 #[test]
-fn the_remaining_voters_certify_the_last_blocks_once_they_are_endorsed() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_remaining_voters_certify_the_last_blocks_once_they_are_endorsed() {
     let mut cluster = Plan::nodes(5).start();
     lose_two_nodes(&mut cluster);
     cluster.status_shows(1, &["the new voters lack an endorsement"]);
@@ -59,7 +60,8 @@ fn the_remaining_voters_certify_the_last_blocks_once_they_are_endorsed() {
 }
 
 #[test]
-fn a_replacement_catches_up_if_rules_4_were_adopted_over_uncertified_blocks() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_replacement_catches_up_if_rules_4_were_adopted_over_uncertified_blocks() {
     let mut cluster = Plan::nodes(5).rules(3).start();
     cluster.wait_until_rules_are_known();
     cluster.drop_log(&[1, 2, 3]);
@@ -100,7 +102,8 @@ fn a_new_node_that_would_seal_does_not_start_without_the_gateway_key() {
 }
 
 #[test]
-fn a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_set() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_set() {
     let mut cluster = Plan::nodes(1).options("[seal]\nauto = true\n").start();
     cluster.kill9(1);
     fs::remove_file(cluster.path("data/gateway.key")).expect("the key");

@@ -98,8 +98,9 @@ fn gate_the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_drill_of_backup_and_recovery_runs() {
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_drill_of_backup_and_recovery_runs() {
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/backup.md"));
 }
 

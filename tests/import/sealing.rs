@@ -71,7 +71,8 @@ fn a_lifetime_cap_is_spent_on_the_earliest_epochs() {
 }
 
 #[test]
-fn a_repeated_import_seals_only_what_changed_since() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_repeated_import_seals_only_what_changed_since() {
     let node = Node::archiving();
     let file = two_meters("0.100");
     assert_eq!(node.seal(&file)[3], 200);

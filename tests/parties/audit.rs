@@ -18,7 +18,8 @@ use crate::common::parties::Parties;
 use crate::common::{Plan, eventually};
 
 #[test]
-fn a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
     let mut parties = Parties::start("[log]\nkeep_entries = 0\n");
     let key = clerk(&parties);
     parties.all[2].kill9();

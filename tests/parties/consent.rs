@@ -49,7 +49,8 @@ fn trading() -> Parties {
 const OFFER: &str = "call contract.propose assetId=coop/roof partnerId=factory/plant direction=to delivery=matched energy=2000";
 
 #[test]
-fn an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums() {
     let parties = trading();
     let [coop, factory, grid] = &parties.all;
     // The first file takes two requests, and the second corrects it in one.

@@ -30,7 +30,8 @@ fn a_node_that_was_just_cut_off_gives_no_backup() {
 }
 
 #[test]
-fn a_stopped_cluster_gives_a_complete_backup_only_with_all_its_disks() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_stopped_cluster_gives_a_complete_backup_only_with_all_its_disks() {
     let mut cluster = Plan::nodes(3).start();
     seal(&cluster, &[1, 2, 3], 1, 7);
     assert!(cluster.terminate(3).success());

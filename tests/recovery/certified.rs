@@ -55,7 +55,8 @@ fn a_changed_snapshot_neither_starts_a_node_nor_restores_a_cluster() {
 }
 
 #[test]
-fn a_node_that_requires_a_certificate_gets_one_once_rules_4_are_adopted() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_node_that_requires_a_certificate_gets_one_once_rules_4_are_adopted() {
     let mut cluster = Plan::nodes(3)
         .rules(3)
         .options("[archive]\nafter_epochs = 2\n")
@@ -135,7 +136,8 @@ fn status_says_that_a_checkpoint_lacks_an_endorsement() {
 }
 
 #[test]
-fn a_cluster_that_grows_from_one_voter_and_shrinks_again_keeps_certifying() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_cluster_that_grows_from_one_voter_and_shrinks_again_keeps_certifying() {
     let mut cluster = Plan::nodes(1).start();
     let member = |cluster: &Cluster, words: &[&str]| {
         assert_says(run(cluster, &[&["member"], words].concat()), 0, &[]);

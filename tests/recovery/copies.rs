@@ -4,7 +4,8 @@ use super::*;
 use crate::common::Plan;
 
 #[test]
-fn a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
     let mut cluster = Plan::nodes(3).start();
     let all = cluster.ids();
     let kept = seal(&cluster, &all, 1, 7);
@@ -103,7 +104,8 @@ fn an_old_copy_catches_up_with_a_leader_that_remembers_more_of_it() {
 }
 
 #[test]
-fn a_survivor_stops_rather_than_give_up_entries_that_a_restored_majority_has_lost() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_survivor_stops_rather_than_give_up_entries_that_a_restored_majority_has_lost() {
     let mut cluster = Plan::nodes(3).start();
     seal(&cluster, &[1, 2, 3], 1, 7);
     kill_all(&mut cluster);
