@@ -135,7 +135,7 @@ mod tests {
                 find(COMMUNITIES, name).is_none(),
                 "{name} is both a scenario and a community"
             );
-            crate::case::parse(name, text).unwrap();
+            crate::case::RunSpec::parse(name, text).unwrap();
         }
         let folder = tempfile::tempdir().unwrap();
         for (name, _) in COMMUNITIES {

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 use server::outln;
 
-use crate::case::{self, Case, Expect};
+use crate::case::{Expect, RunSpec};
 use crate::community;
 use crate::support::child::{self, CaseOutcome};
 use crate::support::program;
@@ -51,12 +51,12 @@ struct Tally {
 }
 
 impl Summary {
-    fn new(case: &Case) -> Self {
+    fn new(case: &RunSpec) -> Self {
         let tally = |expect: &Expect| Tally {
             what: expect.to_string(),
             met: 0,
         };
-        let stated = case.sentences().filter(|expect| **expect != Expect::Promises);
+        let stated = case.expect.iter().filter(|expect| **expect != Expect::Promises);
         Summary {
             ok: true,
             seeds: 0,
@@ -66,13 +66,13 @@ impl Summary {
         }
     }
 
-    fn add(&mut self, case: &Case, seed: u64, run: &CaseOutcome) {
+    fn add(&mut self, case: &RunSpec, seed: u64, run: &CaseOutcome) {
         let is_expected = |checker: &str| case.expect.iter().any(|expect| expect.broken() == Some(checker));
         let mut violations = run.outcome.violations.iter();
         let violation = violations.find(|violation| !is_expected(&violation.checker));
         self.seeds += 1;
         self.without_violation += u64::from(violation.is_none());
-        let judged = case.sentences().zip(run.judgements());
+        let judged = case.expect.iter().zip(run.judgements());
         let stated = judged.filter(|(expect, _)| **expect != Expect::Promises);
         for (tally, (_, judgement)) in self.expectations.iter_mut().zip(stated) {
             tally.met += u64::from(judgement.met);
@@ -111,7 +111,7 @@ impl fmt::Display for Summary {
 }
 
 /// Validates the file before the first run, and returns its case.
-fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
+fn load(file: &Path, nodes: Option<u64>) -> io::Result<RunSpec> {
     let case = if community::is_scenario(file) {
         let overrides = community::Overrides {
             nodes,
@@ -125,7 +125,7 @@ fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
             "--nodes needs a scenario with a [community]; set `nodes` in the file",
         ));
     } else {
-        case::load(file)
+        RunSpec::load(file)
     };
     case.map_err(io::Error::other)
 }
@@ -134,7 +134,7 @@ fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
 pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
     let case = load(file, args.nodes)?;
     // The child processes' own announcements are not shown.
-    case.programs().for_each(crate::program::announce);
+    case.programs.iter().for_each(crate::program::announce);
     let (executable, path) = (std::env::current_exe()?, std::path::absolute(file)?);
     let nodes = args
         .nodes
@@ -188,9 +188,9 @@ mod tests {
 
     #[test]
     fn a_seed_passes_only_if_it_finishes_and_meets_every_expectation() {
-        let case = Case {
+        let case = RunSpec {
             expect: vec![Expect::Breaks("durability".into()), Expect::Alarm(1)],
-            ..Case::default()
+            ..RunSpec::default()
         };
         let mut summary = Summary::new(&case);
         for (seed, checker, unmet, met) in [

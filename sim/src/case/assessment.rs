@@ -4,12 +4,14 @@ use checkers::wording::{counted, list};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::Case;
+use super::RunSpec;
 use super::agreement::Agreement;
 use super::guarantees::Guarantees;
 use super::related;
 use super::report::Report;
+use super::run_report::RunReport;
 use super::verdict::Verdict;
+use crate::program::ProgramReport;
 
 /// A planned fault that had no effect.
 #[derive(Debug, Serialize)]
@@ -24,6 +26,7 @@ pub(crate) struct Missed {
 /// The verdicts on a run, with their evidence.
 pub(crate) struct Assessment<'a> {
     pub(crate) report: &'a Report,
+    pub(crate) programs: &'a [ProgramReport],
     pub(crate) guarantees: Guarantees<'a>,
     /// The first is the implicit one, that no unexpected violation occurred.
     pub(crate) expectations: Vec<(String, Verdict)>,
@@ -35,7 +38,8 @@ pub(crate) struct Assessment<'a> {
 
 impl<'a> Assessment<'a> {
     /// Assesses a scenario, which passes if its expectations are met. These may include a violation.
-    pub(crate) fn new(case: &Case, report: &'a Report) -> Self {
+    pub(crate) fn new(case: &RunSpec, run: &'a RunReport) -> Self {
+        let report = &run.report;
         let (guarantees, expectations) = (Guarantees::of(report), case.verdicts(report));
         let unreached = case.steps.iter();
         let unreached = unreached.filter(|(at_ms, fault)| *at_ms > report.end_ms() && !fault.is_ending());
@@ -50,6 +54,7 @@ impl<'a> Assessment<'a> {
         missed.sort_by_key(|missed| missed.at_ms);
         Assessment {
             report,
+            programs: &run.programs,
             agreement: Agreement::of(&report.timeline, &guarantees.evidence),
             ok: expectations.iter().all(|(_, verdict)| verdict.is_met()),
             guarantees,
@@ -59,9 +64,9 @@ impl<'a> Assessment<'a> {
     }
 
     /// Like [`Assessment::new`], except that even an expected violation fails the run.
-    pub(crate) fn strict(case: &Case, report: &'a Report) -> Self {
-        let mut assessment = Assessment::new(case, report);
-        assessment.ok &= report.violations.is_empty();
+    pub(crate) fn strict(case: &RunSpec, run: &'a RunReport) -> Self {
+        let mut assessment = Assessment::new(case, run);
+        assessment.ok &= run.report.violations.is_empty();
         assessment
     }
 

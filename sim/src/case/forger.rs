@@ -2,17 +2,17 @@
 
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
-use super::Case;
+use super::RunSpec;
 use crate::faults::Fault;
 use crate::support::rng::{PerMillion, Rng};
 
-impl Case {
+impl RunSpec {
     /// Makes a node a forger in half of the seeds that start with certified snapshots and have no other faulty node. The forger
     /// then takes the lead, and purges its log while another node is down.
-    pub(crate) fn with_forger(mut self) -> Case {
+    pub(crate) fn with_forger(mut self) -> RunSpec {
         let rng = &mut Rng::fork(self.seed, "forger");
         let is_eligible = self.nodes >= 3
-            && self.mix.rules() >= Some(ledger::checkpoint::RULES)
+            && self.rules >= Some(ledger::checkpoint::RULES)
             && self.corrupt.is_empty()
             && self.plan().at_risk().is_empty();
         if !is_eligible || rng.chance(PerMillion::percent(50)) {

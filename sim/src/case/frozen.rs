@@ -1,7 +1,7 @@
 //! Gives a generated case a last phase in which nothing changes. Random faults come every few seconds, and would shake loose a cluster
 //! that is stuck.
 
-use super::Case;
+use super::RunSpec;
 use crate::faults::Fault;
 use crate::support::rng::{PerMillion, Rng};
 
@@ -10,10 +10,10 @@ const FROZEN_MS: u64 = 45_000;
 /// A shorter case is meant to be quick, and would spend most of its time in the phase, so it gets none.
 const MIN_DURATION_MS: u64 = 10_000;
 
-impl Case {
+impl RunSpec {
     /// Keeps the faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Half of the seeds
     /// also cut a few links then, because partial partitions are rare otherwise.
-    pub(crate) fn with_frozen_phase(mut self) -> Case {
+    pub(crate) fn with_frozen_phase(mut self) -> RunSpec {
         let from_ms = self.duration_ms;
         if from_ms < MIN_DURATION_MS {
             return self;
@@ -50,9 +50,9 @@ mod tests {
 
     #[test]
     fn a_short_case_has_no_frozen_phase() {
-        let short = Case::of_seed(1, 5, 9_000);
+        let short = RunSpec::of_seed(1, 5, 9_000);
         assert_eq!(short.clone().with_frozen_phase(), short);
-        let longer = Case::of_seed(1, 5, 10_000).with_frozen_phase();
+        let longer = RunSpec::of_seed(1, 5, 10_000).with_frozen_phase();
         assert_eq!(longer.duration_ms, 55_000);
     }
 
@@ -60,7 +60,7 @@ mod tests {
     fn no_fault_begins_or_is_ended_in_the_frozen_phase_and_the_case_round_trips() {
         let mut with_cuts = 0;
         for seed in 0..50 {
-            let before = Case::of_seed(seed, Case::founders(seed), 30_000);
+            let before = RunSpec::of_seed(seed, RunSpec::founders(seed), 30_000);
             let case = before.clone().with_frozen_phase();
             let steps = case.plan().steps;
             assert!(steps.is_sorted_by_key(|(at_ms, _)| *at_ms));
@@ -72,7 +72,7 @@ mod tests {
             let added = steps.iter().filter(|(at_ms, _)| *at_ms == 30_000).count();
             assert_eq!(steps.len(), before.plan().steps.len() + added, "seed {seed}");
             with_cuts += usize::from(added > 0);
-            assert_eq!(crate::case::parse("case.toml", &case.to_toml()), Ok(case));
+            assert_eq!(RunSpec::parse("case.toml", &case.to_toml()), Ok(case));
         }
         assert!((10..40).contains(&with_cuts), "{with_cuts}");
     }

@@ -10,7 +10,9 @@ mod frozen;
 pub(crate) mod guarantees;
 mod read;
 pub(crate) mod related;
+mod released;
 pub mod report;
+pub(crate) mod run_report;
 pub(crate) mod uncertified;
 pub(crate) mod verdict;
 mod write;
@@ -18,8 +20,9 @@ mod write;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::expect::Expect;
-pub use self::read::{CaseError, load, parse};
+pub use self::read::CaseError;
 pub(crate) use self::read::{Corrupt, read_corrupt};
+pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::report::Report;
@@ -29,45 +32,49 @@ use crate::program::ProgramSpec;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::Mix;
 
-/// The input of one run, and the expectations for it.
+/// The input of one run, and the expectations for it. It is private so that it can gain fields; the public form is [`Case`].
 #[derive(Clone, Debug, PartialEq)]
-pub struct Case {
+pub(crate) struct RunSpec {
     /// A short description of what the case tests.
-    pub title: String,
+    pub(crate) title: String,
     /// A longer explanation for the reader.
-    pub about: String,
+    pub(crate) about: String,
     /// The seed, which determines everything that the other fields leave open.
-    pub seed: u64,
+    pub(crate) seed: u64,
     /// The number of founding nodes.
-    pub nodes: u64,
+    pub(crate) nodes: u64,
     /// The number of concurrent clients.
-    pub clients: u64,
+    pub(crate) clients: u64,
     /// Virtual milliseconds until the workload and all faults end.
-    pub duration_ms: u64,
+    pub(crate) duration_ms: u64,
     /// Whether the seed chooses link quality and clock skew. Otherwise links and clocks are perfect.
-    pub rough: bool,
+    pub(crate) rough: bool,
     /// Whether faults generated from the seed are added to `steps`.
-    pub drawn: bool,
+    pub(crate) drawn: bool,
     /// Whether every disk acknowledges syncs without performing them.
-    pub lying_disks: bool,
+    pub(crate) lying_disks: bool,
     /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the market apply.
-    pub parties: bool,
+    pub(crate) parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
-    pub corrupt: BTreeMap<u64, ByzantineConfig>,
+    pub(crate) corrupt: BTreeMap<u64, ByzantineConfig>,
     /// The relative frequency of each kind of client operation.
-    pub mix: Mix,
+    pub(crate) mix: Mix,
     /// The keys of the client operations to skip.
-    pub mute: BTreeSet<String>,
+    pub(crate) mute: BTreeSet<String>,
     /// The faults, each with its time in virtual milliseconds, in chronological order.
-    pub steps: Vec<(u64, Fault)>,
+    pub(crate) steps: Vec<(u64, Fault)>,
     /// The expectations, in addition to the implicit one that all guarantees hold.
-    pub expect: Vec<Expect>,
+    pub(crate) expect: Vec<Expect>,
+    /// The rules that the genesis names. Without any, a cluster starts with rules 1.
+    pub(crate) rules: Option<u32>,
+    /// The user's programs that take part.
+    pub(crate) programs: Vec<ProgramSpec>,
 }
 
-impl Default for Case {
+impl Default for RunSpec {
     /// Returns a case of 30 virtual seconds without faults.
     fn default() -> Self {
-        Case {
+        RunSpec {
             title: String::new(),
             about: String::new(),
             seed: 0,
@@ -83,13 +90,15 @@ impl Default for Case {
             mute: BTreeSet::new(),
             steps: Vec::new(),
             expect: Vec::new(),
+            rules: None,
+            programs: Vec::new(),
         }
     }
 }
 
-impl Case {
+impl RunSpec {
     /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four, six or seven.
-    pub fn founders(seed: u64) -> u64 {
+    pub(crate) fn founders(seed: u64) -> u64 {
         let rng = &mut Rng::fork(seed, "founders");
         match rng.chance(PerMillion::percent(60)) {
             true => 5,
@@ -108,7 +117,7 @@ impl Case {
     }
 
     /// Generates the case for a seed, with every fault listed explicitly so that shrinking can remove it.
-    pub fn of_seed(seed: u64, nodes: u64, duration_ms: u64) -> Self {
+    pub(crate) fn of_seed(seed: u64, nodes: u64, duration_ms: u64) -> Self {
         let rng = &mut Rng::fork(seed, "a wrong ledger");
         let plan = Plan::draw_with_operations(seed, nodes, duration_ms);
         let is_removal = |(_, command): &&(u64, Fault)| match command {
@@ -133,27 +142,29 @@ impl Case {
             ]);
             corrupt.entry(node).or_insert(ByzantineConfig { from, what });
         }
-        Case {
+        let (mix, rules) = Mix::of_seed(seed).split_rules();
+        RunSpec {
             title: format!("seed {seed}"),
             seed,
             nodes,
             duration_ms,
             rough: true,
             corrupt,
-            mix: Mix::of_seed(seed),
+            mix,
+            rules,
             steps: plan.steps,
-            ..Case::default()
+            ..RunSpec::default()
         }
         .with_forger()
     }
 
-    /// Like [`Case::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to five.
-    pub fn of_parties(seed: u64, nodes: Option<u64>, duration_ms: u64) -> Self {
+    /// Like [`RunSpec::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to five.
+    pub(crate) fn of_parties(seed: u64, nodes: Option<u64>, duration_ms: u64) -> Self {
         let nodes = nodes.unwrap_or_else(|| *Rng::fork(seed, "founders").pick(&[3, 3, 3, 4, 5]));
         let mut steps = Plan::draw_with_operations(seed, nodes, duration_ms).steps;
         // Under TLS, a node whose key its peers don't know is cut off, which the liveness checkers don't model.
         steps.retain(|(_, fault)| !matches!(fault, Fault::RotateKey(_)));
-        Case {
+        RunSpec {
             title: format!("seed {seed} with several parties"),
             seed,
             nodes,
@@ -162,8 +173,9 @@ impl Case {
             rough: true,
             parties: true,
             mix: Mix::of_parties(),
+            rules: Some(ledger::state::rules_version::NEWEST),
             steps,
-            ..Case::default()
+            ..RunSpec::default()
         }
         .with_forger()
     }
@@ -199,18 +211,19 @@ impl Case {
     }
 
     /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees hold is left out.
-    pub fn unmet(&self, report: &Report) -> Vec<String> {
+    pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
         let verdicts = self.judge(report).into_iter().skip(1);
         verdicts
             .filter_map(|(what, met)| Some(format!("{what}: {}", met.err()?)))
             .collect()
     }
 
-    /// The part of [`Case::unmet`] that had nothing to check in this run. A counter that never appeared is not among it, because a
+    /// The part of [`RunSpec::unmet`] that had nothing to check in this run. A counter that never appeared is not among it, because a
     /// bug can cause that.
     pub(crate) fn inconclusive(&self, report: &Report) -> Vec<String> {
         let ended_early = guarantees::Guarantees::of(report).evidence.ended_early();
-        self.sentences()
+        self.expect
+            .iter()
             .filter(|expect| ended_early || !matches!(expect, Expect::AtLeast(..) | Expect::AtMost(..)))
             .map(|expect| (expect, expect.verdict(self, report)))
             .filter(|(_, verdict)| matches!(verdict, Verdict::NotChecked(_)))
@@ -220,35 +233,25 @@ impl Case {
 
     /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first is the implicit one, that
     /// no unexpected violation occurred.
-    pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
+    pub(crate) fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
         let verdicts = self.verdicts(report).into_iter();
         verdicts
             .map(|(what, verdict)| (what, verdict.to_result()))
             .collect()
     }
 
-    /// The user's programs that take part.
-    pub fn programs(&self) -> impl Iterator<Item = &ProgramSpec> {
-        self.expect.iter().filter_map(Expect::program)
-    }
-
     pub(crate) fn has_programs(&self) -> bool {
-        self.programs().next().is_some()
+        !self.programs.is_empty()
     }
 
-    /// The expectations that a scenario file lists in `expect`.
-    pub(crate) fn sentences(&self) -> impl Iterator<Item = &Expect> {
-        self.expect.iter().filter(|expect| expect.program().is_none())
-    }
-
-    /// Like [`Case::judge`], with the evidence.
+    /// Like [`RunSpec::judge`], with the evidence.
     pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
         let implicit = match self.expect.iter().any(|expect| expect.broken().is_some()) {
             false => "every promise holds",
             true => "every other promise holds",
         };
         let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
-        let explicit = self.sentences();
+        let explicit = self.expect.iter();
         verdicts.extend(explicit.map(|expect| (expect.to_string(), expect.verdict(self, report))));
         verdicts
     }
@@ -268,15 +271,15 @@ mod tests {
                 [Misbehaviour::Withholds, Misbehaviour::ForgedGrant][seed as usize % 2],
             ];
             let byzantine = (2..).zip(all.map(|what| ByzantineConfig { from: 77, what }));
-            let case = Case {
+            let case = RunSpec {
                 about: "Two lines,\nand a \"quote\".".into(),
                 corrupt: byzantine.take(seed as usize % 5).collect(),
                 mute: [format!("c1-{seed}")].into(),
                 expect: vec![Expect::Breaks("durability".into()), Expect::Alarm(2)],
-                ..Case::of_seed(seed, 5, 30_000)
+                ..RunSpec::of_seed(seed, 5, 30_000)
             };
             let text = case.to_toml();
-            let read = parse("case.toml", &text).unwrap_or_else(|e| panic!("{e}\n{text}"));
+            let read = RunSpec::parse("case.toml", &text).unwrap_or_else(|e| panic!("{e}\n{text}"));
             assert_eq!(read, case, "{text}");
             assert_eq!(read.plan().steps, case.steps, "the same plan is run");
         }
@@ -284,7 +287,7 @@ mod tests {
 
     #[test]
     fn clusters_have_three_to_seven_founders_and_usually_five() {
-        let drawn: Vec<u64> = (0..200).map(Case::founders).collect();
+        let drawn: Vec<u64> = (0..200).map(RunSpec::founders).collect();
         let count = |nodes| drawn.iter().filter(|drawn| **drawn == nodes).count();
         assert_eq!((3..=7).map(count).sum::<usize>(), drawn.len());
         assert!((3..=7).all(|nodes| count(nodes) > 0), "{drawn:?}");

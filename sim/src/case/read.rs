@@ -9,7 +9,7 @@ use serde::Deserialize;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use toml::Spanned;
 
-use super::{Case, Expect};
+use super::{Expect, RunSpec};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step};
 use crate::program::ProgramTable;
@@ -107,21 +107,27 @@ pub(crate) fn read_corrupt(
     Ok(corrupt)
 }
 
-/// Reads and parses a case file.
-pub fn load(path: &Path) -> Result<Case, CaseError> {
-    let file = path.display().to_string();
-    match study::toml_file::read(path) {
-        Ok(text) => parse(&file, &text),
-        Err(e) => Err(CaseError {
-            file,
-            line: 0,
-            what: format!("can't read the file: {e}"),
-        }),
+impl RunSpec {
+    /// Reads and parses a case file.
+    pub(crate) fn load(path: &Path) -> Result<Self, CaseError> {
+        let file = path.display().to_string();
+        match study::toml_file::read(path) {
+            Ok(text) => Self::parse(&file, &text),
+            Err(e) => Err(CaseError {
+                file,
+                line: 0,
+                what: format!("can't read the file: {e}"),
+            }),
+        }
+    }
+
+    /// Parses a case from `text`. `file` is the name to use in errors.
+    pub(crate) fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
+        parse(file, text)
     }
 }
 
-/// Parses a case from `text`. `file` is the name to use in errors.
-pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
+fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
     let error_at = |at: usize, what: String| CaseError {
         file: file.to_owned(),
         line: line_number(text, at),
@@ -137,7 +143,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
             format!("`{field}` is {}; expected 1 to {max}", value.get_ref()),
         )),
     };
-    let defaults = Case::default();
+    let defaults = RunSpec::default();
     let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
     let clients = match &raw.clients {
         Some(clients)
@@ -255,8 +261,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         }
         expect.push(expectation);
     }
-    expect.extend(programs.into_iter().map(Box::new).map(Expect::Program));
-    Ok(Case {
+    Ok(RunSpec {
         title: raw.title,
         about: raw.about,
         seed: raw.seed,
@@ -272,6 +277,8 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),
         steps,
         expect,
+        rules,
+        programs,
     })
 }
 
@@ -368,9 +375,9 @@ mod tests {
         let case = parse("my.toml", "title = \"calm\"").unwrap();
         assert_eq!(
             case,
-            Case {
+            RunSpec {
                 title: "calm".into(),
-                ..Case::default()
+                ..RunSpec::default()
             }
         );
     }

@@ -123,23 +123,6 @@ impl Report {
         self.add_evidence(evidence);
     }
 
-    /// Adds the programs' reports, and what they are evidence of.
-    pub(crate) fn add_programs(&mut self, programs: Vec<ProgramReport>) {
-        if !programs.is_empty() {
-            let succeeded = programs.iter().filter(|program| program.exit_code == Some(0));
-            let requests = programs.iter().map(|program| program.requests).sum();
-            self.checked(
-                "program",
-                succeeded.count() as u64,
-                "program(s) exited with code 0",
-            );
-            self.checked("lockstep", requests, "request(s) of programs relayed");
-        }
-        for program in programs {
-            self.add_event(EventKind::Program(Box::new(program)));
-        }
-    }
-
     /// Adds the situations that lasted long enough for the promises of progress.
     pub(crate) fn add_lasting(&mut self, periods: Vec<Period>) {
         for period in periods {

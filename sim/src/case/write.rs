@@ -4,13 +4,13 @@ use std::fmt::Write as _;
 
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
-use super::Case;
+use super::RunSpec;
 use crate::faults::duration::duration;
 use crate::workload::Mix;
 
-impl Case {
+impl RunSpec {
     /// Returns the case as the text of a TOML file.
-    pub fn to_toml(&self) -> String {
+    pub(crate) fn to_toml(&self) -> String {
         let mut out = String::new();
         let mut line = |args: std::fmt::Arguments<'_>| {
             // Writing to a string can't fail.
@@ -24,7 +24,7 @@ impl Case {
             "seed = {}\nnodes = {}\nclients = {}",
             self.seed, self.nodes, self.clients
         ));
-        if let Some(rules) = self.mix.rules() {
+        if let Some(rules) = self.rules {
             line(format_args!("rules = {rules}"));
         }
         line(format_args!("duration = \"{}\"", duration(self.duration_ms)));
@@ -59,20 +59,21 @@ impl Case {
             let keys: Vec<String> = self.mute.iter().map(|key| quoted(key)).collect();
             line(format_args!("mute = [{}]", keys.join(", ")));
         }
-        if self.sentences().next().is_some() {
+        if !self.expect.is_empty() {
             line(format_args!("expect = ["));
-            for expect in self.sentences() {
+            for expect in &self.expect {
                 line(format_args!("    {},", quoted(&expect.to_string())));
             }
             line(format_args!("]"));
         }
-        if self.mix != Mix::default() {
+        // A file with `rules` has another default workload.
+        if self.mix != Mix::default() || self.rules.is_some() {
             line(format_args!("\n[workload]"));
             for (name, weight) in self.mix.weights() {
                 line(format_args!("{name} = {weight}"));
             }
         }
-        for program in self.programs() {
+        for program in &self.programs {
             line(format_args!("\n{}", program.to_toml()));
         }
         for (at, fault) in &self.steps {

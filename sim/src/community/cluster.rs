@@ -8,7 +8,7 @@ use checkers::history::History;
 use checkers::history::services::Services;
 use parking_lot::Mutex;
 
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::env::clock::Time;
 use crate::env::world::World;
 use crate::support::rng::Rng;
@@ -31,13 +31,13 @@ pub(super) struct Cluster {
 }
 
 /// Returns the nodes whose ledgers compute wrongly.
-pub(super) fn corrupt_ledgers(case: &Case) -> BTreeSet<u64> {
+pub(super) fn corrupt_ledgers(case: &RunSpec) -> BTreeSet<u64> {
     let corrupt = case.corrupt.iter().filter(|(_, how)| how.is_of_ledger());
     corrupt.map(|(node, _)| *node).collect()
 }
 
 impl Cluster {
-    pub(super) fn new(case: &Case) -> Self {
+    pub(super) fn new(case: &RunSpec) -> Self {
         Cluster {
             roster: Roster::new(case.nodes, case.plan().orders().len()),
             history: Arc::default(),
@@ -75,7 +75,7 @@ impl Cluster {
     }
 
     /// Carries out the case's admin commands, if it has any.
-    pub(super) async fn administer(&self, case: &Case, id: ledger::Digest, http: Http, time: &Time) {
+    pub(super) async fn administer(&self, case: &RunSpec, id: ledger::Digest, http: Http, time: &Time) {
         let orders = case.plan().orders();
         if orders.is_empty() {
             return;

@@ -89,9 +89,10 @@ pub(crate) fn execute_with(
         outln!("{}\n{}\n", case.title, tables::setting(&scenario));
         scenario.print_warnings();
     }
-    let (report, costs) = run::run(&scenario, output.args, settings.fault_free_cache.as_deref())?;
+    let (run, costs) = run::run(&scenario, output.args, settings.fault_free_cache.as_deref())?;
+    let report = &run.report;
     if let Some(path) = &html {
-        write(path, page::page(&scenario, &report, costs.as_ref()))?;
+        write(path, page::page(&scenario, &run, costs.as_ref()))?;
     }
     if let Some(folder) = &folder {
         for (name, table) in tables::FILES {
@@ -104,22 +105,22 @@ pub(crate) fn execute_with(
             }
         }
     }
-    let assessment = Assessment::new(case, &report);
+    let assessment = Assessment::new(case, &run);
     let ok = assessment.ok;
     if json {
         let mut object = match output.is_replay {
-            true => json!(report),
-            false => json!({"file": file.display().to_string(), "title": case.title, "report": report}),
+            true => json!(run),
+            false => json!({"file": file.display().to_string(), "title": case.title, "report": run}),
         };
-        object["unmet"] = json!(case.unmet(&report));
-        object["inconclusive"] = json!(case.inconclusive(&report));
+        object["unmet"] = json!(case.unmet(report));
+        object["inconclusive"] = json!(case.inconclusive(report));
         object["costs"] = json!(costs);
         object["warnings"] = json!(scenario.warnings);
         outln!("{}", assessment.added_to(object));
         return Ok(ok);
     }
     if output.is_replay || !ok {
-        outln!("\n{}", text_report::course(case, &report).trim_end());
+        outln!("\n{}", text_report::course(case, report).trim_end());
     }
     outln!("\n{}", findings::sections(&assessment, detail).trim_end());
     if let Some(costs) = &costs {

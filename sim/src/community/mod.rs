@@ -31,13 +31,13 @@ pub(crate) use self::command::execute_with;
 pub use self::command::{Options, Output, execute};
 pub use self::read::{Overrides, is_scenario, load};
 pub(crate) use self::settings::Settings;
-use crate::case::Case;
+use crate::case::RunSpec;
 
 /// A scenario file with a `[community]` table.
 #[derive(Clone)]
 pub struct Scenario {
     /// The cluster, and the faults in virtual time.
-    case: Case,
+    case: RunSpec,
     /// The text of the scenario file.
     text: String,
     variant: String,
@@ -90,7 +90,7 @@ impl Scenario {
         }
     }
 
-    pub(crate) fn into_case(self) -> Case {
+    pub(crate) fn into_case(self) -> RunSpec {
         self.case
     }
 }

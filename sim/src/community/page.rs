@@ -8,6 +8,7 @@ use super::figure::{self, Chart, Line};
 use super::market::comparison::{Auction, Both, Totals};
 use super::tables;
 use crate::case::report::Report;
+use crate::case::run_report::RunReport;
 use crate::tools::html::{self, Additions, escaped};
 
 const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is over, with the values that have arrived. A late member \
@@ -20,7 +21,7 @@ const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and see
     more the batteries' charge at the end is worth than without a market. Allocative efficiency is the share \
     that the market realised of the largest gains from trade that the meter values and tariffs allow. An auction without trade has no price.";
 
-pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
+pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) -> String {
     let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
     let label_suffix = match epochs.end - epochs.start {
         ..=16 => "",
@@ -47,11 +48,11 @@ pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) 
             .filter(|(_, label)| label.ends_with(label_suffix))
             .collect(),
         section: costs
-            .map(|costs| section(costs, &faults(scenario, report)))
+            .map(|costs| section(costs, &faults(scenario, &run.report)))
             .unwrap_or_default(),
         source: scenario.text.clone(),
     };
-    html::page_with(&scenario.case, report, Some(&additions))
+    html::page_with(&scenario.case, run, Some(&additions))
 }
 
 /// Returns when faults were in force, in fractional epochs.

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use super::clients::TIMEOUT_MS;
 use super::{Scenario, format_names, market};
-use crate::case::expect::Expect;
 use crate::program::{CommunityRole, ProgramTable};
 
 /// Returns the members that match any of these names and patterns.
@@ -57,9 +56,8 @@ pub(super) fn add(
         let nodes = Vec::from_iter(members.iter().map(|(_, node)| node.to_string()));
         variables.push(("GRIDSEAL_MEMBER_NODES", nodes.join(" ")));
     }
-    let programs = Vec::from_iter(scenario.case.programs().cloned());
     let role = CommunityRole { members, variables };
-    let program = table.read_with(file, &programs, is_node, TIMEOUT_MS, Some(role))?;
-    scenario.case.expect.push(Expect::Program(Box::new(program)));
+    let program = table.read_with(file, &scenario.case.programs, is_node, TIMEOUT_MS, Some(role))?;
+    scenario.case.programs.push(program);
     Ok(())
 }

@@ -22,6 +22,7 @@ use super::fault_free_cache::FaultFreeCache;
 use super::market::clearings::Clearing;
 use super::sites::RunningSites;
 use crate::case::report::Report;
+use crate::case::run_report::RunReport;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
 use crate::faults::Fault;
@@ -45,7 +46,7 @@ pub(super) fn run(
     scenario: &Scenario,
     output: &OutputArgs,
     cache: Option<&Path>,
-) -> io::Result<(Report, Option<Costs>)> {
+) -> io::Result<(RunReport, Option<Costs>)> {
     let cache = cache.filter(|_| scenario.market.is_some());
     let calm = scenario.market.as_ref().and_then(|_| scenario.without_faults());
     // A scenario without faults is itself the fault-free run.
@@ -55,20 +56,21 @@ pub(super) fn run(
         .transpose()?;
     let shared = Rc::new(Shared::new(scenario));
     let mut epochs = None;
-    let mut report = output.run(scenario.case.seed, || simulate(scenario, &shared, &mut epochs))?;
+    let mut run = output.record(scenario.case.seed, || simulate(scenario, &shared, &mut epochs))?;
     let Some(epochs) = epochs else {
-        return Ok((report, None));
+        return Ok((run, None));
     };
-    if let Some(cache) = own_cache.filter(|_| report.ok) {
+    if let Some(cache) = own_cache.filter(|_| run.report.ok) {
         cache.store(&epochs)?;
     }
     let mut fault_free = None;
     if let Some(calm) = calm {
-        fault_free = run_fault_free(&calm, output, cache, &mut report)?;
+        fault_free = run_fault_free(&calm, output, cache, &mut run)?;
         if fault_free.is_none() {
-            return Ok((report, None));
+            return Ok((run, None));
         }
     }
+    let report = &mut run.report;
     let costs = Costs::new(
         scenario,
         &shared,
@@ -125,15 +127,15 @@ pub(super) fn run(
         report.timeline.events.extend(events);
     }
     report.timeline.events.sort_by_key(|event| event.at_ms);
-    Ok((report, costs.ok()))
+    Ok((run, costs.ok()))
 }
 
-/// Runs the scenario that `report` is compared with. If that fails, so does `report`.
+/// Runs the scenario that `faulty` is compared with. If that fails, so does `faulty`.
 fn run_fault_free(
     scenario: &Scenario,
     output: &OutputArgs,
     cache: Option<&Path>,
-    report: &mut Report,
+    faulty: &mut RunReport,
 ) -> io::Result<Option<Vec<SealedEpoch>>> {
     let cache = cache.map(FaultFreeCache::lock).transpose()?;
     if let Some(epochs) = cache.as_ref().and_then(FaultFreeCache::load) {
@@ -144,9 +146,10 @@ fn run_fault_free(
     }
     let (shared, mut epochs) = (Rc::new(Shared::new(scenario)), None);
     let run = || simulate(scenario, &shared, &mut epochs);
-    let own = history_file::suspended(|| OutputArgs::with_json(output.json).run(scenario.case.seed, run))?;
-    report.wall_s += own.wall_s;
-    if own.ok {
+    let own = history_file::suspended(|| OutputArgs::with_json(output.json).record(scenario.case.seed, run))?;
+    let report = &mut faulty.report;
+    report.wall_s += own.report.wall_s;
+    if own.report.ok {
         if let (Some(cache), Some(epochs)) = (&cache, &epochs) {
             cache.store(epochs)?;
         }
@@ -154,11 +157,11 @@ fn run_fault_free(
     }
     report.ok = false;
     report.end_early(&["books"]);
-    for mut program in own.programs().cloned() {
+    for mut program in own.programs {
         program.name.push_str(", fault-free");
-        report.add_event(EventKind::Program(Box::new(program)));
+        faulty.programs.push(program);
     }
-    for mut violation in own.violations {
+    for mut violation in own.report.violations {
         violation.what.insert_str(0, "in the fault-free run, ");
         report.violations.push(violation);
     }
@@ -168,7 +171,7 @@ fn run_fault_free(
 /// Configures a cluster with the product's defaults, except for compressed time and an archive that stays empty.
 fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::Result<ClusterSetup> {
     let mut setup =
-        ClusterSetup::new(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
+        ClusterSetup::of(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
     let cluster = &mut setup.cluster;
     cluster.epoch_ms = scenario.clock.quarter_ms;
     cluster.limits = Limits::default();
@@ -206,7 +209,7 @@ fn simulate(
     scenario: &Scenario,
     shared: &Rc<Shared>,
     epochs: &mut Option<Vec<SealedEpoch>>,
-) -> io::Result<Report> {
+) -> io::Result<RunReport> {
     let (case, clock) = (&scenario.case, &scenario.clock);
     let (view, origin_ms) = (cluster::Shared::default(), clock.origin_ms().unwrap_or(0));
     let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
@@ -255,7 +258,7 @@ fn simulate(
         gateways: cluster::sound_gateways(case, &view),
         sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
     };
-    let mut programs = Programs::new(case.programs(), for_programs);
+    let mut programs = Programs::new(case.programs.iter(), for_programs);
     // Programs start when the next gate is that of the first epoch.
     let first = clock.epochs().start;
     let first_gate_ms = scenario
@@ -317,8 +320,9 @@ fn simulate(
         world.step()?;
     }
     world.miss_armed();
-    let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
-    report.add_programs(programs.finish(at_ms));
+    let (mut run, at_ms) = (RunReport::from(Report::new(case.seed, &world)), world.now_ms());
+    run.add_programs(programs.finish(at_ms));
+    let report = &mut run.report;
     let history = shared.cluster.history.lock();
     let (violations, mut evidence);
     if scenario.market.is_some() || case.has_programs() {
@@ -358,7 +362,7 @@ fn simulate(
     for (what, n) in &history.counts {
         report.count(what, *n);
     }
-    Ok(report)
+    Ok(run)
 }
 
 /// Whether every healthy node is running, has sealed everything, and has the same newest block and its certificate.

@@ -115,7 +115,7 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
     }
     // The child processes' own announcements are not shown.
-    template.case().programs().for_each(crate::program::announce);
+    template.case().programs.iter().for_each(crate::program::announce);
     let drafts = tempfile::Builder::new().prefix("gridseal-exhaust-").tempdir()?;
     let (total, counts) = (topologies.len(), Mutex::new((0, 0)));
     let show = |(done, failed): (usize, usize)| eprint!("\r{done} of {total} topologies, {failed} failed ");

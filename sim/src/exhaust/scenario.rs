@@ -6,7 +6,7 @@ use std::path::Path;
 use checkers::consensus::situation::certificates_ms;
 
 use super::topology::{LEADER, NodeFault, Topology};
-use crate::case::{self, Case, Expect};
+use crate::case::{Expect, RunSpec};
 use crate::community;
 use crate::faults::Fault;
 
@@ -26,7 +26,7 @@ const MARGIN_MS: u64 = 1_000;
 /// What all runs share.
 pub(super) struct Template {
     /// A case without faults and expectations.
-    case: Case,
+    case: RunSpec,
     /// Whether it comes from a user's file.
     pub(super) is_users: bool,
     /// Whether that file has faults or expectations, which were dropped.
@@ -45,8 +45,8 @@ impl Template {
                 let what = "a scenario with a [community] can't be run in every topology; expected one with a [workload] or a [[program]]";
                 return Err(invalid(what.to_owned()));
             }
-            Some(file) => case::load(file),
-            None => case::parse("the built-in scenario", PROBES_ONLY),
+            Some(file) => RunSpec::load(file),
+            None => RunSpec::parse("the built-in scenario", PROBES_ONLY),
         };
         let given = given.map_err(io::Error::other)?;
         let nodes = nodes.unwrap_or(given.nodes);
@@ -55,14 +55,13 @@ impl Template {
                 "`nodes` is {nodes}; expected 3 to 5, or the option --nodes"
             )));
         }
-        let mut sites = given.programs().filter_map(|program| program.site());
+        let mut sites = given.programs.iter().filter_map(|program| program.site());
         if let Some(site) = sites.find(|site| *site > nodes) {
             return Err(invalid(format!(
                 "a program's `site` is {site}; expected a node from 1 to {nodes}"
             )));
         }
-        let programs = given.expect.iter().filter(|expect| expect.program().is_some());
-        let case = Case {
+        let case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),
             nodes,
@@ -71,8 +70,9 @@ impl Template {
             parties: given.parties,
             mix: given.mix,
             mute: given.mute.clone(),
-            expect: programs.cloned().collect(),
-            ..Case::default()
+            rules: given.rules,
+            programs: given.programs.clone(),
+            ..RunSpec::default()
         };
         let has_faults = !given.steps.is_empty()
             || !given.corrupt.is_empty()
@@ -80,13 +80,13 @@ impl Template {
             || given.rough
             || given.lying_disks;
         Ok(Template {
-            has_dropped: has_faults || given.sentences().next().is_some(),
+            has_dropped: has_faults || !given.expect.is_empty(),
             is_users: file.is_some(),
             case,
         })
     }
 
-    pub(super) fn case(&self) -> &Case {
+    pub(super) fn case(&self) -> &RunSpec {
         &self.case
     }
 
@@ -102,7 +102,7 @@ impl Template {
     }
 
     /// The scenario that holds one topology, and then heals it.
-    pub(super) fn scenario(&self, topology: &Topology) -> Case {
+    pub(super) fn scenario(&self, topology: &Topology) -> RunSpec {
         let (start_ms, end_ms) = self.held_ms();
         let mut case = self.case.clone();
         let mut faults = Vec::from_iter(topology.cuts().map(|(a, b)| Fault::Cut(a, b)));
@@ -127,10 +127,8 @@ impl Template {
                     .map(|end| (end_ms, end)),
             );
         }
-        for expect in &mut case.expect {
-            if let Expect::Program(program) = expect {
-                program.start_ms = Some(start_ms + PROGRAM_DELAY_MS + program.start_ms.unwrap_or(0));
-            }
+        for program in &mut case.programs {
+            program.start_ms = Some(start_ms + PROGRAM_DELAY_MS + program.start_ms.unwrap_or(0));
         }
         case.expect.insert(0, Expect::Leads(LEADER, start_ms - 1));
         case.title = format!("{} in the topology {}", self.case.title, topology.name());
@@ -153,7 +151,7 @@ mod tests {
             assert_eq!(template.has_dropped, file.is_some());
             for topology in Topology::all(3, true) {
                 let case = template.scenario(&topology);
-                assert_eq!(case::parse("failed.toml", &case.to_toml()), Ok(case));
+                assert_eq!(RunSpec::parse("failed.toml", &case.to_toml()), Ok(case));
             }
         }
     }

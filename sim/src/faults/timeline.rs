@@ -94,7 +94,7 @@ pub enum EventKind {
     },
     /// Checkers report what they have examined.
     Checked(Box<Evidence>),
-    /// A program's exit code and output, at the end of the run.
+    /// A program's exit code and output, at the end of a public [`Report`](crate::case::report::Report).
     Program(Box<ProgramReport>),
     /// A node's status first shows that it has refused a snapshot or an archive file of this sender.
     Refuses { sender: u64, notice: String },

@@ -18,7 +18,7 @@ use server::gateway::{Backend as _, Gateway};
 use server::start::{NodeConfig, start};
 use tokio::time::{sleep, timeout};
 
-use crate::case::Case;
+use crate::case::{Case, RunSpec};
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
 use crate::faults::timeline::{self, EventKind, Role};
@@ -76,7 +76,7 @@ struct Divergence {
 pub type Shared = Arc<Mutex<ClusterView>>;
 
 /// Gives programs the gateways of the nodes whose ledgers compute correctly.
-pub(crate) fn sound_gateways(case: &Case, view: &Shared) -> crate::program::Gateways {
+pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::program::Gateways {
     let (corrupt, view) = (case.corrupt.clone(), Arc::clone(view));
     Rc::new(move |node| {
         let is_sound = !corrupt.get(&node).is_some_and(ByzantineConfig::is_of_ledger);
@@ -236,6 +236,10 @@ pub struct ClusterSetup {
 impl ClusterSetup {
     /// Draws a configuration from the case's seed, for the founding nodes and for `joiners`, which may join later.
     pub fn new(case: &Case, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
+        Self::of(&case.into(), joiners, view)
+    }
+
+    pub(crate) fn of(case: &RunSpec, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
         let (seed, founders) = (case.seed, case.nodes);
         let rng = &mut Rng::fork(seed, "config");
         let (epoch_ms, development) = match case.parties {
@@ -302,8 +306,8 @@ impl ClusterSetup {
         if case.parties {
             genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
             genesis.gateways.clear();
-            genesis = genesis.jointly(case.mix.rules().unwrap_or(3));
-        } else if let Some(rules) = case.mix.rules() {
+            genesis = genesis.jointly(case.rules.unwrap_or(3));
+        } else if let Some(rules) = case.rules {
             genesis = genesis.with_rules(rules).keeping_log(case.mix["audit"] > 0);
         }
         Ok(ClusterSetup {

@@ -10,7 +10,7 @@ use checkers::signatures::chains::Chains;
 use checkers::{wal, wording};
 use server::gateway::{Backend as _, Gateway};
 
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::case::report::Report;
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind};
@@ -39,7 +39,7 @@ pub(super) struct Dishonest {
 }
 
 impl Dishonest {
-    pub(super) fn new(case: &Case) -> Dishonest {
+    pub(super) fn new(case: &RunSpec) -> Dishonest {
         let mut all = Dishonest::default();
         for (node, how) in &case.corrupt {
             let forges = how.what.forges_snapshots() || how.what.forges_log();

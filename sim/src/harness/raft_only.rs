@@ -19,8 +19,8 @@ use raft::{
     StateMachine, Status,
 };
 
-use crate::case::Case;
 use crate::case::report::Report;
+use crate::case::{Case, RunSpec};
 use crate::env::host::{Machine, Program, ip};
 use crate::env::world::{Setup, World};
 use crate::faults::Plan;
@@ -419,7 +419,11 @@ fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evid
 /// Runs bare replicas under the faults that the seed draws, unless the case has no faults. With lying disks, the only fault is that
 /// all machines lose power half-way through.
 pub fn run(case: &Case) -> std::io::Result<Report> {
-    let &Case {
+    run_spec(&case.into())
+}
+
+pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
+    let &RunSpec {
         seed,
         nodes,
         duration_ms,

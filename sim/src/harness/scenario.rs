@@ -11,8 +11,9 @@ use checkers::history::History;
 use checkers::history::services::Services;
 use parking_lot::Mutex;
 
-use crate::case::Case;
 use crate::case::report::Report;
+use crate::case::run_report::RunReport;
+use crate::case::{Case, RunSpec};
 use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan, timeline};
@@ -70,6 +71,10 @@ impl Case {
 /// Runs a case. If `expected_checkers` is empty, the first violation ends the run. Otherwise the run continues until one of those
 /// checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a planted bug, it matters which checker detects it.
 pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
+    run_spec(&case.into(), expected_checkers).map(Report::from)
+}
+
+pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result<RunReport> {
     let mut run = Run::set_up(case)?;
     if run.dishonest.forges_log {
         return run.with_forged_log();
@@ -85,10 +90,11 @@ pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
         expected_checkers
     })?;
     run.check_at_rest();
-    let report = run.begin_report();
+    let mut result = run.begin_report();
     run.check_encryption();
     run.count_coverage();
-    Ok(run.conclude(report))
+    run.conclude(&mut result.report);
+    Ok(result)
 }
 
 /// The state of a run. Fields are dropped in declaration order, and drops can appear in the trace: `world` must be first and `view`,
@@ -101,7 +107,7 @@ struct Run<'a> {
     observer: Observer,
     rest: Rest,
     dishonest: Dishonest,
-    case: &'a Case,
+    case: &'a RunSpec,
     /// Virtual time after the last fault within which the clients must finish.
     time_limit_ms: u64,
     first_violation_ms: Option<u64>,
@@ -112,7 +118,7 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     /// Creates the checkers and starts the nodes and the clients.
-    fn set_up(case: &'a Case) -> io::Result<Self> {
+    fn set_up(case: &'a RunSpec) -> io::Result<Self> {
         let (seed, nodes) = (case.seed, case.nodes);
         let view: Arc<Mutex<ClusterView>> = Arc::default();
         let history: Arc<Mutex<History>> = Arc::default();
@@ -139,7 +145,7 @@ impl<'a> Run<'a> {
                 observer.watch.distrust_signer(node);
             }
         }
-        let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        let setup = ClusterSetup::of(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster), corrupt_ledgers);
         // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
         let can_spare_a_node = options.unmoved && corrupt.len() == observer.forgers.len() && !case.parties;
@@ -155,6 +161,7 @@ impl<'a> Run<'a> {
         let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
         let setup_for_keys = setup.clone();
         let rest = Rest::default();
+        let settings = workload::ClusterSettings { rules: case.rules };
         let world = World::new(Setup {
             seed,
             nodes,
@@ -163,9 +170,13 @@ impl<'a> Run<'a> {
                 true => {
                     parties::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
                 }
-                false => {
-                    workload::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
-                }
+                false => workload::program_with(
+                    options,
+                    settings,
+                    Arc::clone(&history),
+                    Arc::clone(&services),
+                    rest.clone(),
+                ),
             }),
             leader: Rc::new(move || view_for_leader.lock().leader()),
             leader_of_change: Rc::new(move || view_for_change.lock().leader_of_change()),
@@ -193,7 +204,7 @@ impl<'a> Run<'a> {
         };
         Ok(Run {
             world,
-            programs: Programs::new(case.programs(), cluster),
+            programs: Programs::new(case.programs.iter(), cluster),
             final_faults,
             setup,
             observer,
@@ -242,7 +253,7 @@ impl<'a> Run<'a> {
     }
 
     /// Runs a case whose leader forges the log to its end, without the final checks; see [`Dishonest`].
-    fn with_forged_log(mut self) -> io::Result<Report> {
+    fn with_forged_log(mut self) -> io::Result<RunReport> {
         let mut violations = Vec::new();
         while self.world.now_ms() < self.case.duration_ms {
             self.world.step()?;
@@ -251,10 +262,9 @@ impl<'a> Run<'a> {
             self.observer.look_at_topology(&self.world);
             violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
         }
-        Ok(Report {
-            violations,
-            ..self.begin_report()
-        })
+        let mut result = self.begin_report();
+        result.report.violations = violations;
+        Ok(result)
     }
 
     /// Records the time of the first violation, and returns whether the run must end now; see [`run`].
@@ -282,18 +292,19 @@ impl<'a> Run<'a> {
     }
 
     /// Creates the report, with the violations found by sampling the nodes.
-    fn begin_report(&mut self) -> Report {
+    fn begin_report(&mut self) -> RunReport {
         self.world.miss_armed();
-        let mut report = Report::new(self.case.seed, &self.world);
-        report.add_programs(self.programs.finish(self.world.now_ms()));
+        let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
+        result.add_programs(self.programs.finish(self.world.now_ms()));
+        let report = &mut result.report;
         report.add_lasting(self.observer.lasting_periods());
-        self.dishonest.add_to(&mut report);
+        self.dishonest.add_to(report);
         report.count("rules", self.view.lock().rules());
         for service in self.case.mix.services().filter(|_| !self.case.parties) {
             report.checked(service, 0, "response(s)");
         }
         report.violations = std::mem::take(&mut self.view.lock().violations);
-        report
+        result
     }
 
     /// Checks that no peer sent the watched asset id in plain text.
@@ -324,7 +335,7 @@ impl<'a> Run<'a> {
     }
 
     /// Stops all processes, runs the checkers that need the whole log and history, fuzzes the ledger, and completes the report.
-    fn conclude(self, mut report: Report) -> Report {
+    fn conclude(self, report: &mut Report) {
         let at_ms = self.world.now_ms();
         let (failure, done) = (self.world.clients_failed(), self.world.clients_done());
         drop(self.world);
@@ -377,14 +388,13 @@ impl<'a> Run<'a> {
         report
             .violations
             .extend(findings.map(|(checker, what)| Violation { at_ms, checker, what }));
-        count_history(&mut report, &history);
-        report
+        count_history(report, &history);
     }
 }
 
 /// Configures the clients, and selects the final checks that the fault plan allows.
 fn workload_options(
-    case: &Case,
+    case: &RunSpec,
     plan: &Plan,
     setup: &ClusterSetup,
     roster: roster::Shared,

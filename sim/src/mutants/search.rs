@@ -109,7 +109,7 @@ pub(super) fn in_case(
 ) -> io::Result<super::Outcome> {
     let file = cases::file(case);
     let scenario =
-        crate::case::load(Path::new(&file)).map_err(|error| io::Error::other(error.to_string()))?;
+        crate::case::RunSpec::load(Path::new(&file)).map_err(|error| io::Error::other(error.to_string()))?;
     let first = scenario.seed;
     let broken: Vec<&str> = scenario
         .expect

@@ -5,8 +5,9 @@ use std::{fmt, io};
 use clap::Args;
 use serde::Serialize;
 
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::harness::run::OutputArgs;
+use crate::harness::scenario;
 
 /// The target speed for five nodes under client load, in virtual seconds per second.
 pub const TARGET: f64 = 20.0;
@@ -63,17 +64,18 @@ pub struct Speed {
 
 /// Runs the workload with `clients` clients and measures its speed.
 pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
-    let case = Case {
+    let case = RunSpec {
         seed: args.seed,
         nodes: args.nodes,
         clients,
         duration_ms: args.virtual_s * 1_000,
         drawn: args.faults,
         rough: args.faults,
-        ..Case::default()
+        ..RunSpec::default()
     };
     let before_s = platform::thread_cpu_seconds().ok();
-    let report = OutputArgs::with_json(args.json).run(args.seed, || case.run())?;
+    let run = || scenario::run_spec(&case, &[]);
+    let report = OutputArgs::with_json(args.json).record(args.seed, run)?.report;
     let cpu_s = platform::thread_cpu_seconds()
         .ok()
         .zip(before_s)

@@ -67,7 +67,7 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
         ),
     ];
     let mut out = rules(assessment);
-    let programs = assessment.report.programs();
+    let programs = assessment.programs.iter();
     out.extend(programs.map(|program| format!("{program}\n\n")));
     for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
         out += &format!("{title}\n");

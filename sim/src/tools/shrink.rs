@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::case::{Case, Expect};
+use crate::case::{Case, Expect, RunSpec};
 use crate::faults::Fault;
 use crate::support::child::{self, CaseOutcome, Judgement, ProgramOutcome};
 use crate::support::output;
@@ -53,16 +53,20 @@ pub struct ShrinkArgs {
 impl ShrinkArgs {
     /// Returns the case to shrink, loaded from the file or generated from the seed.
     pub fn case(&self) -> io::Result<Case> {
+        self.spec().map(Case::of)
+    }
+
+    fn spec(&self) -> io::Result<RunSpec> {
         match (&self.file, self.seed) {
-            (Some(file), _) => crate::case::load(file).map_err(io::Error::other),
+            (Some(file), _) => RunSpec::load(file).map_err(io::Error::other),
             (None, seed) => {
                 let seed = seed.unwrap_or(0);
-                let nodes = self.nodes.unwrap_or_else(|| Case::founders(seed));
-                Ok(Case {
+                let nodes = self.nodes.unwrap_or_else(|| RunSpec::founders(seed));
+                Ok(RunSpec {
                     lying_disks: self.lying_disks,
                     ..match self.parties {
-                        true => Case::of_parties(seed, self.nodes, self.virtual_s * 1_000),
-                        false => Case::of_seed(seed, nodes, self.virtual_s * 1_000),
+                        true => RunSpec::of_parties(seed, self.nodes, self.virtual_s * 1_000),
+                        false => RunSpec::of_seed(seed, nodes, self.virtual_s * 1_000),
                     }
                 }
                 .with_frozen_phase())
@@ -72,7 +76,11 @@ impl ShrinkArgs {
 
     /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns `None` if the case doesn't fail.
     pub fn run(&self) -> io::Result<Option<(Case, PathBuf)>> {
-        let mut case = self.case()?;
+        Ok(self.shrink()?.map(|(case, out)| (Case::of(case), out)))
+    }
+
+    pub(crate) fn shrink(&self) -> io::Result<Option<(RunSpec, PathBuf)>> {
+        let mut case = self.spec()?;
 
         let out = self
             .out
@@ -100,14 +108,13 @@ impl ShrinkArgs {
         eprintln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let first = first.outcome;
-        case.expect.retain(|expect| expect.program().is_some());
-        case.expect.insert(0, goal.expectation());
+        case.expect = vec![goal.expectation()];
         let needs_faults = goal.needs_faults(&case, &draft, budget)?;
         // A candidate that takes much longer than the original has hung, which is a different failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
         let mut error = None;
         let (mut tried, mut stopped_early) = (0, false);
-        let mut fails = |candidate: &Case| {
+        let mut fails = |candidate: &RunSpec| {
             if began.elapsed() >= budget || tried >= self.tries || error.is_some() {
                 stopped_early = true;
                 return None;
@@ -122,7 +129,7 @@ impl ShrinkArgs {
             }
         };
         let operations = first.counts.get("operations").copied().unwrap_or(0);
-        let mut minimized = smaller(case, at_ms, operations, &mut fails);
+        let mut minimized = minimize_case(case, at_ms, operations, &mut fails);
         let _ = std::fs::remove_file(&draft);
         if let Some(e) = error {
             return Err(e);
@@ -183,7 +190,7 @@ impl ProgramFailure {
 impl Goal {
     /// Returns the failure of a run, if any. A program's failure comes first, since a dishonest leader violates guarantees on purpose.
     /// Other violations come next, because they end the run early, which fails expectations as a side effect.
-    fn of(case: &Case, run: &CaseOutcome) -> Option<Goal> {
+    fn of(case: &RunSpec, run: &CaseOutcome) -> Option<Goal> {
         let violations = &run.outcome.violations;
         let failed = run.programs.iter().filter(|program| program.failure.is_some());
         let failure = failed
@@ -198,7 +205,7 @@ impl Goal {
         if let Some(violation) = violations.first() {
             return Some(Goal::Violation(violation.checker.clone()));
         }
-        let mut judged = case.sentences().zip(run.judgements());
+        let mut judged = case.expect.iter().zip(run.judgements());
         let (expect, judgement) =
             judged.find(|(expect, judgement)| expect.broken().is_none() && !judgement.met)?;
         Some(Goal::Unmet(expect.clone(), judgement))
@@ -212,7 +219,7 @@ impl Goal {
     }
 
     /// Returns the time at which the run showed this failure, if it did.
-    fn failed_at(&self, case: &Case, run: &CaseOutcome) -> Option<u64> {
+    fn failed_at(&self, case: &RunSpec, run: &CaseOutcome) -> Option<u64> {
         let violations = &run.outcome.violations;
         match self {
             Goal::Violation(checker) => {
@@ -224,7 +231,7 @@ impl Goal {
                 Some(same.ended_ms)
             }
             Goal::Unmet(expect, judgement) => {
-                let mut judged = case.sentences().zip(run.judgements());
+                let mut judged = case.expect.iter().zip(run.judgements());
                 let is_same = judged.any(|(other, found)| other == expect && found == *judgement);
                 (violations.is_empty() && is_same).then_some(case.duration_ms)
             }
@@ -233,11 +240,11 @@ impl Goal {
 
     /// Whether the program or the expectation succeeds without the case's faults. If that is true of the original, it must be true of
     /// each candidate. Otherwise one could fail for a trivial reason, such as a write that is missing because no client writes.
-    fn needs_faults(&self, case: &Case, draft: &Path, limit: Duration) -> io::Result<bool> {
+    fn needs_faults(&self, case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<bool> {
         if matches!(self, Goal::Violation(_)) {
             return Ok(false);
         }
-        let mut fault_free = Case {
+        let mut fault_free = RunSpec {
             drawn: false,
             rough: false,
             ..case.clone()
@@ -251,7 +258,7 @@ impl Goal {
     /// Runs a candidate and returns the time at which it showed this failure, if it did.
     fn reproduce(
         &self,
-        case: &Case,
+        case: &RunSpec,
         needs_faults: bool,
         draft: &Path,
         limit: Duration,
@@ -275,7 +282,7 @@ impl fmt::Display for Goal {
 }
 
 /// Writes a case to the file `draft` and replays it in a child process.
-fn run_candidate(case: &Case, draft: &Path, limit: Duration) -> io::Result<CaseOutcome> {
+fn run_candidate(case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<CaseOutcome> {
     std::fs::write(draft, case.to_toml())?;
     let executable = std::env::current_exe()?;
     child::run_case(&executable, &[OsString::from("replay"), draft.into()], limit)
@@ -284,12 +291,17 @@ fn run_candidate(case: &Case, draft: &Path, limit: Duration) -> io::Result<CaseO
 /// Minimizes a case that fails at `at_ms` and performs `operations` client operations. `fails` runs a candidate and returns the time at
 /// which it shows the same failure, if it does. To stop the search, `fails` can return `None` from then on: no further candidate is
 /// accepted, so the search ends quickly.
-pub fn smaller(
-    mut case: Case,
+pub fn smaller(case: Case, at_ms: u64, operations: u64, fails: &mut dyn FnMut(&Case) -> Option<u64>) -> Case {
+    let mut fails = |candidate: &RunSpec| fails(&Case::of(candidate.clone()));
+    Case::of(minimize_case((&case).into(), at_ms, operations, &mut fails))
+}
+
+fn minimize_case(
+    mut case: RunSpec,
     at_ms: u64,
     operations: u64,
-    fails: &mut dyn FnMut(&Case) -> Option<u64>,
-) -> Case {
+    fails: &mut dyn FnMut(&RunSpec) -> Option<u64>,
+) -> RunSpec {
     // Try dropping the steps at the very end. Most of them heal faults and are added to every plan anyway, but some may be real faults.
     let mut trimmed = case.clone();
     trimmed.steps.retain(|(at, _)| *at < case.duration_ms);
@@ -319,15 +331,15 @@ pub fn smaller(
 }
 
 struct Shrinker<'a> {
-    case: Case,
+    case: RunSpec,
     /// The time at which the current `case` fails.
     at_ms: u64,
-    fails: &'a mut dyn FnMut(&Case) -> Option<u64>,
+    fails: &'a mut dyn FnMut(&RunSpec) -> Option<u64>,
 }
 
 impl Shrinker<'_> {
     /// Adopts the candidate if it still fails, and returns whether it did.
-    fn try_candidate(&mut self, what: &str, candidate: Case) -> bool {
+    fn try_candidate(&mut self, what: &str, candidate: RunSpec) -> bool {
         if candidate == self.case {
             return false;
         }
@@ -346,7 +358,7 @@ impl Shrinker<'_> {
         true
     }
 
-    fn try_edit(&mut self, what: &str, edit: impl FnOnce(&mut Case)) -> bool {
+    fn try_edit(&mut self, what: &str, edit: impl FnOnce(&mut RunSpec)) -> bool {
         let mut candidate = self.case.clone();
         edit(&mut candidate);
         self.try_candidate(what, candidate)
@@ -387,7 +399,7 @@ impl Shrinker<'_> {
         self.try_edit("no generated faults", |case| case.drawn = false);
         self.try_edit("no Byzantine node", |case| case.corrupt.clear());
         for (kind, _) in Mix::default().weights().filter(|(kind, _)| *kind != "settle") {
-            self.try_edit(&format!("no {kind}"), |case| case.mix.disable(kind));
+            self.try_edit(&format!("no {kind}"), |case| case.mix.disable(kind, case.rules));
         }
     }
 
@@ -403,7 +415,7 @@ impl Shrinker<'_> {
                     let joiners = case.joiners();
                     case.steps
                         .retain_mut(|(_, fault)| fit_to_cluster(fault, nodes, &joiners));
-                    let tolerated_faulty = Case::tolerated_faulty(nodes);
+                    let tolerated_faulty = RunSpec::tolerated_faulty(nodes);
                     let byzantine = std::mem::take(&mut case.corrupt).into_iter();
                     case.corrupt = byzantine
                         .filter(|(node, _)| *node <= nodes)
@@ -428,7 +440,7 @@ impl Shrinker<'_> {
     fn simplify_times(&mut self) {
         for i in 0..self.case.steps.len() {
             for unit in [1_000, 100] {
-                let round = |case: &mut Case| {
+                let round = |case: &mut RunSpec| {
                     case.steps[i].0 = case.steps[i].0 / unit * unit;
                     case.steps.sort_by_key(|(at, _)| *at);
                 };
@@ -519,7 +531,7 @@ mod tests {
                 "programs": [{"name": name, "failure": "exit", "exit_code": exit_code, "ended_ms": 5, "output": [{"at_ms": 5, "text": text}]}],
             }))
         };
-        let case = Case::default();
+        let case = RunSpec::default();
         let goal = Goal::of(&case, &run("ann", 1, "stale read of 17")).unwrap();
         assert_eq!(goal.failed_at(&case, &run("ann", 1, "stale read of 4")), Some(5));
         for other in [
@@ -538,9 +550,9 @@ mod tests {
                 json!({"violations": [], "expectations": [{"met": true}, {"met": true}, {"met": false, "cause": cause, "why": why}]}),
             )
         };
-        let case = Case {
+        let case = RunSpec {
             expect: vec![Expect::Certified, Expect::Leads(1, 5)],
-            ..Case::default()
+            ..RunSpec::default()
         };
         let goal = Goal::of(&case, &run(Some("missing"), "a")).unwrap();
         assert_eq!(goal.expectation(), Expect::Leads(1, 5));
@@ -551,14 +563,14 @@ mod tests {
 
     #[test]
     fn shrinking_keeps_only_what_the_failure_needs() {
-        let case = Case::of_seed(3, 5, 30_000);
+        let case = RunSpec::of_seed(3, 5, 30_000);
         assert!(case.steps.len() > 8);
         let crash = Fault::crash(2, None);
         let mut steps = case.steps.clone();
         steps.insert(0, (3_123, crash.clone()));
         let mut runs = 0;
         // The failure needs a crash of node 2, at least three nodes, two clients, seal operations, 3.5 s, and operation c2-7.
-        let mut fails = |candidate: &Case| {
+        let mut fails = |candidate: &RunSpec| {
             runs += 1;
             let needed = !candidate.mute.contains("c2-7")
                 && candidate.clients >= 2
@@ -577,8 +589,8 @@ mod tests {
             what: Misbehaviour::Books,
         };
         let corrupt = [(2, byzantine)].into();
-        let minimized = smaller(
-            Case {
+        let minimized = minimize_case(
+            RunSpec {
                 steps,
                 corrupt,
                 ..case

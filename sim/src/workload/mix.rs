@@ -1,4 +1,4 @@
-//! The workload mix: the relative frequency of each kind of client operation, the services in use, and the cluster's initial rules.
+//! The workload mix: the relative frequency of each kind of client operation, and the services in use.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -70,7 +70,7 @@ const SERVICES: [(&str, Option<u32>); 8] = [
 #[serde(try_from = "BTreeMap<Kind, u64>")]
 pub struct Mix {
     weights: [u64; KINDS.len()],
-    /// The rules that the genesis names. Without any, a cluster starts with rules 1.
+    /// The initial rules of a public [`Case`](crate::case::Case), which has no field for them. Always `None` within the simulator.
     rules: Option<u32>,
     /// Whether the run also tests the ledger alone on generated logs, as random seeds do.
     pub(crate) generated_logs: bool,
@@ -182,32 +182,38 @@ impl Mix {
             8 => (None, &[("newer", 15), ("adopt", 1)]),
             _ => (None, &[]),
         };
-        let mut mix = Mix::standard(rules);
+        let mut mix = Mix::standard();
         mix.generated_logs = true;
         mix.thorough = true;
         extra
             .iter()
             .chain(features)
             .for_each(|(kind, weight)| mix[kind] = *weight);
-        mix["market"] = mix.may_have_rules_4().into();
-        mix
+        mix["market"] = mix.may_have_rules_4(rules).into();
+        mix.with_rules(rules)
+    }
+
+    /// The public form, which holds the initial rules.
+    pub(crate) fn with_rules(self, rules: Option<u32>) -> Self {
+        Mix { rules, ..self }
+    }
+
+    /// Takes the initial rules out of the public form.
+    pub(crate) fn split_rules(self) -> (Self, Option<u32>) {
+        (self.with_rules(None), self.rules)
     }
 
     /// The default operations with bills and events. The other services book far newer epochs, so that the nodes archive all others at
     /// once, or keep the log, which slows snapshots down.
-    pub(crate) fn standard(rules: Option<u32>) -> Self {
-        let mut mix = Mix {
-            rules,
-            ..Mix::default()
-        };
+    pub(crate) fn standard() -> Self {
+        let mut mix = Mix::default();
         (mix["bills"], mix["events"]) = (1, 1);
         mix
     }
 
-    /// The mix of a seed with several parties: the newest rules, and a market.
+    /// The mix of a seed with several parties, which has a market.
     pub(crate) fn of_parties() -> Self {
         let mut mix = Mix {
-            rules: Some(NEWEST),
             thorough: true,
             ..Mix::default()
         };
@@ -215,14 +221,14 @@ impl Mix {
         mix
     }
 
-    pub(super) fn may_have_rules_4(&self) -> bool {
-        self.rules >= Some(4) || self.begins_with_newer_rules() || self["adopt"] > 0
+    pub(super) fn may_have_rules_4(&self, rules: Option<u32>) -> bool {
+        rules >= Some(4) || self.adopts_first(rules) || self["adopt"] > 0
     }
 
     /// Disables a kind, and the market if it depends on that.
-    pub(crate) fn disable(&mut self, kind: &str) {
+    pub(crate) fn disable(&mut self, kind: &str, rules: Option<u32>) {
         self[kind] = 0;
-        if !self.may_have_rules_4() {
+        if !self.may_have_rules_4(rules) {
             self["market"] = 0;
         }
     }
@@ -230,25 +236,20 @@ impl Mix {
     /// The mix of a scenario file, from its `[workload]` and `rules`. A file without either has the default operations only.
     pub(crate) fn of_scenario(listed: Option<Mix>, rules: Option<u32>) -> Result<Self, String> {
         let mix = match (listed, rules) {
-            (Some(listed), _) => Mix { rules, ..listed },
-            (None, Some(_)) => Mix::standard(rules),
+            (Some(listed), _) => listed,
+            (None, Some(_)) => Mix::standard(),
             (None, None) => Mix::default(),
         };
         let mut unsupported = SERVICES
             .iter()
             .filter(|(service, needs)| mix[service] > 0 && rules < *needs)
-            .filter(|(service, _)| *service != "market" || !mix.may_have_rules_4());
+            .filter(|(service, _)| *service != "market" || !mix.may_have_rules_4(rules));
         match unsupported.next() {
             Some((service, _)) => Err(format!(
                 "`{service}` needs newer rules; write `rules = {NEWEST}` at the top of the file"
             )),
             None => Ok(mix),
         }
-    }
-
-    /// The rules that the genesis names, if any.
-    pub(crate) fn rules(&self) -> Option<u32> {
-        self.rules
     }
 
     /// The enabled services. Each has the name of its checker.
@@ -264,7 +265,12 @@ impl Mix {
 
     /// Whether newer rules are adopted before anything else.
     pub fn begins_with_newer_rules(&self) -> bool {
-        self.rules.is_none() && self["newer"] > 0 && self["adopt"] == 0
+        self.adopts_first(self.rules)
+    }
+
+    /// Like [`Mix::begins_with_newer_rules`], in a cluster whose genesis names these rules.
+    pub(super) fn adopts_first(&self, rules: Option<u32>) -> bool {
+        rules.is_none() && self["newer"] > 0 && self["adopt"] == 0
     }
 
     /// Each kind's name and weight.
@@ -313,7 +319,7 @@ mod tests {
     fn a_scenario_has_the_rules_that_it_names() {
         let mix = |text: &str| parse("my.toml", &format!("title = 'x'\n{text}")).map(|case| case.mix);
         assert_eq!(mix(""), Ok(Mix::default()));
-        assert_eq!(mix("rules = 2"), Ok(Mix::standard(Some(2))));
+        assert_eq!(mix("rules = 2"), Ok(Mix::standard().with_rules(Some(2))));
         let listed = mix("rules = 3\n[workload]\nnewer = 1\nbilling = 1").unwrap();
         assert_eq!(
             (listed.rules, listed["bills"], listed["billing"]),

@@ -121,14 +121,31 @@ impl Options {
     }
 }
 
+/// What the clients need to know of the cluster, besides the public [`Options`].
+#[derive(Clone, Copy)]
+pub(crate) struct ClusterSettings {
+    /// The rules that the genesis names.
+    pub(crate) rules: Option<u32>,
+}
+
+impl ClusterSettings {
+    fn of(options: &Options) -> Self {
+        ClusterSettings {
+            rules: options.mix.split_rules().1,
+        }
+    }
+}
+
 /// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
-    program_with(options, history, Arc::default(), Rest::default())
+    let settings = ClusterSettings::of(&options);
+    program_with(options, settings, history, Arc::default(), Rest::default())
 }
 
 /// Like [`program`], and records the responses of the services. The harness ends the final waits through `rest`.
 pub(crate) fn program_with(
     options: Options,
+    settings: ClusterSettings,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
     rest: Rest,
@@ -140,6 +157,7 @@ pub(crate) fn program_with(
         let mut workload = Workload::new(load, gateway, Arc::new(machine.network), machine.time, history);
         workload.services = Arc::clone(&services);
         workload.rest = rest.clone();
+        workload.settings = settings;
         Box::pin(run_phases(workload))
     })
 }
@@ -195,6 +213,7 @@ struct Workload {
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
     rest: Rest,
+    settings: ClusterSettings,
     time: Time,
     network: Arc<dyn raft::Network>,
     gateway: ed25519_dalek::SigningKey,
@@ -219,6 +238,7 @@ impl Workload {
             history,
             services: Arc::default(),
             rest: Rest::default(),
+            settings: ClusterSettings::of(&load),
             time,
             network,
             gateway,
@@ -272,7 +292,7 @@ impl Workload {
                 Fault::Promote(_) | Fault::Remove(_) | Fault::RemoveLeader | Fault::RotateKey(_)
             )
         });
-        if !changes_voters || !self.load.mix.may_have_rules_4() {
+        if !changes_voters || !self.load.mix.may_have_rules_4(self.settings.rules) {
             return std::future::pending().await;
         }
         self.admin("endorser", Vec::new()).endorse_on_request().await
@@ -287,7 +307,7 @@ impl Workload {
     async fn create_community(&self) -> Client {
         self.begin_phase("create the community");
         let mut founder = self.client("founder");
-        if self.load.mix.begins_with_newer_rules() {
+        if self.load.mix.adopts_first(self.settings.rules) {
             founder.start_with_rules_v2().await;
         }
         founder.create_community().await;

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::Expect;
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::case::report::Report;
 use crate::case::verdict::Verdict;
 use crate::faults::timeline::EventKind;
@@ -26,7 +26,7 @@ pub(crate) enum Claim {
 }
 
 impl CommunityExpectation {
-    pub(super) fn verdict(&self, case: &Case, report: &Report) -> Verdict {
+    pub(super) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
         match &self.claim {
             Claim::Within(range) => {
                 let measured = report.timeline.events.iter().find_map(|event| match &event.what {

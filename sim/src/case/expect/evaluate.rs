@@ -6,7 +6,7 @@ use std::ops::Range;
 use checkers::wording::{self, counted, list};
 use server::byzantine::ByzantineConfig;
 
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::case::verdict::Verdict;
 use crate::faults::Fault;
 use crate::faults::duration::duration;
@@ -263,7 +263,7 @@ pub(super) fn check_leads(events: &[Event], node: u64, at_ms: u64) -> Verdict {
 }
 
 /// Checks that there was a leader at some moment within `ms` of the scenario's last heal, or of its end if it has no heal.
-pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) -> Verdict {
+pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64) -> Verdict {
     // The automatic heal at the end doesn't count as one of the scenario's heals, and the final checks after it cut power again.
     let before_end = events.iter().take_while(|event| event.at_ms < case.duration_ms);
     let heals =
@@ -286,7 +286,7 @@ pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) ->
 }
 
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
-pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
+pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     if case.corrupt.values().any(|how| how.what.forges_log()) {
         return Verdict::NotChecked("a run with a forged log has no final checks".into());
     }
@@ -343,7 +343,7 @@ pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
 }
 
 /// Returns the members that the admins asked for, and any node that still votes at the end because its removal was refused.
-fn final_members(case: &Case, events: &[Event]) -> BTreeSet<u64> {
+fn final_members(case: &RunSpec, events: &[Event]) -> BTreeSet<u64> {
     let mut members: BTreeSet<u64> = (1..=case.nodes).collect();
     for event in events {
         match event.what {
@@ -571,9 +571,9 @@ mod tests {
                 event(5_000, Origin::Node(3), EventKind::Certified(index, head)),
             ];
             check_all_certified(
-                &Case {
+                &RunSpec {
                     nodes: 3,
-                    ..Case::default()
+                    ..RunSpec::default()
                 },
                 &events,
             )
@@ -587,10 +587,10 @@ mod tests {
 
     #[test]
     fn the_leader_deadline_starts_at_the_last_heal_of_the_scenario() {
-        let case = Case {
+        let case = RunSpec {
             nodes: 3,
             duration_ms: 10_000,
-            ..Case::default()
+            ..RunSpec::default()
         };
         let role = |at, node, role| event(at, Origin::Node(node), EventKind::Role { role, term: 2 });
         let heal = |at| event(at, Origin::World, EventKind::Fault(Fault::Heal));

@@ -3,7 +3,7 @@
 use checkers::coverage;
 use checkers::wording::{counted, list};
 
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::case::report::Report;
 use crate::case::verdict::Verdict;
 use crate::faults::duration::duration;
@@ -123,7 +123,7 @@ fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)
 }
 
 /// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
-pub(super) fn check_at_most(case: &Case, report: &Report, limit: u64, counter: &str) -> Verdict {
+pub(super) fn check_at_most(case: &RunSpec, report: &Report, limit: u64, counter: &str) -> Verdict {
     if case.has_programs() && OUTCOMES.contains(&counter) {
         return Verdict::NotChecked("this counter leaves out the requests of programs".into());
     }

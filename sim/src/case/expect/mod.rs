@@ -15,9 +15,9 @@ use self::evaluate::{
     check_leader_after_heal, check_leads, check_minority_refuses, check_response_time, first_event,
 };
 use self::limits::{check_at_most, check_writes_resume, unknown_counter};
-use super::Case;
 use super::guarantees::Guarantees;
 use super::verdict::Verdict;
+use super::{Case, RunSpec};
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::EventKind;
@@ -148,7 +148,8 @@ pub enum Expect {
     Refuses(u64, u64),
     /// An expectation that needs a community.
     Community(Box<CommunityExpectation>),
-    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`.
+    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a [`Case`] holds it
+    /// in this form.
     Program(Box<ProgramSpec>),
 }
 
@@ -285,23 +286,16 @@ impl Expect {
         }
     }
 
-    pub(crate) fn program(&self) -> Option<&ProgramSpec> {
-        match self {
-            Expect::Program(program) => Some(program),
-            _ => None,
-        }
-    }
-
     /// Evaluates the expectation against the report of a run.
     ///
     /// # Errors
     /// The expectation is violated or was not checked; the error gives the reason.
     pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
-        self.verdict(case, report).to_result()
+        self.verdict(&case.into(), report).to_result()
     }
 
     /// Like [`Expect::judge`], with the evidence.
-    pub(crate) fn verdict(&self, case: &Case, report: &Report) -> Verdict {
+    pub(crate) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
         let guarantees = Guarantees::of(report);
         let verdict = self.evaluate(case, report, &guarantees);
         match guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {
@@ -311,7 +305,7 @@ impl Expect {
     }
 
     /// Whether the verdict on a run that ended early, at `end_ms`, would have been the same had the run continued.
-    fn is_decided(&self, verdict: &Verdict, case: &Case, end_ms: u64) -> bool {
+    fn is_decided(&self, verdict: &Verdict, case: &RunSpec, end_ms: u64) -> bool {
         let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
         match self {
             Expect::Promises | Expect::Breaks(_) | Expect::NothingLost | Expect::Agreement => true,
@@ -335,7 +329,7 @@ impl Expect {
     }
 
     /// Evaluates the expectation on what the run has recorded.
-    fn evaluate(&self, case: &Case, report: &Report, guarantees: &Guarantees) -> Verdict {
+    fn evaluate(&self, case: &RunSpec, report: &Report, guarantees: &Guarantees) -> Verdict {
         let events = &report.timeline.events;
         match self {
             Expect::Promises => {

@@ -21,7 +21,7 @@ use serde_json::json;
 
 use self::operator::Operator;
 use self::site::{SharedSite, Site};
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::case::report::Report;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
@@ -65,15 +65,16 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     let mut plan = Plan::draw(seed, nodes, duration_ms);
     plan.steps
         .retain(|(_, fault)| rough && is_partition_or_crash(fault));
-    let rules = Mix::of_seed(seed).rules();
-    let case = Case {
+    let (_, rules) = Mix::of_seed(seed).split_rules();
+    let case = RunSpec {
         seed,
         nodes,
-        mix: Mix::standard(rules),
-        ..Case::default()
+        mix: Mix::standard(),
+        rules,
+        ..RunSpec::default()
     }
     .with_forger();
-    let setup = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
+    let setup = ClusterSetup::of(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
     let site = Rc::new(RefCell::new(Site::new(seed, nodes, setup)));
     let (for_nodes, for_clients, for_leader) = (Rc::clone(&site), Rc::clone(&site), Rc::clone(&site));
     let mut world = World::new(Setup {
@@ -171,7 +172,7 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
         biased;
         done = operator.run() => done,
         never = client(site, Http::new(network), Rng::fork(seed, "client")) => never,
-        () = Box::pin(trader.work()), if Mix::of_seed(seed).rules() >= Some(4) => Ok(()),
+        () = Box::pin(trader.work()), if Mix::of_seed(seed).split_rules().1 >= Some(4) => Ok(()),
     }
 }
 

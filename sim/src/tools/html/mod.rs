@@ -5,9 +5,10 @@
 mod findings;
 mod svg;
 
-use crate::case::Case;
 use crate::case::assessment::Assessment;
 use crate::case::report::Report;
+use crate::case::run_report::RunReport;
+use crate::case::{Case, RunSpec};
 use crate::tools::findings::{self as text_findings, Detail, seconds};
 use crate::tools::text_report;
 
@@ -28,13 +29,13 @@ pub(crate) struct Additions {
 
 /// Returns the HTML report of a run.
 pub fn page(case: &Case, report: &Report) -> String {
-    page_with(case, report, None)
+    page_with(&case.into(), &report.clone().into(), None)
 }
 
 /// Like [`page`], with the additions of a scenario with a community.
-pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additions>) -> String {
+pub(crate) fn page_with(case: &RunSpec, run: &RunReport, additions: Option<&Additions>) -> String {
     let mut out = String::new();
-    let assessment = Assessment::new(case, report);
+    let (report, assessment) = (&run.report, Assessment::new(case, run));
     let mut add = |text: &str| {
         out.push_str(text);
         out.push('\n');
@@ -67,7 +68,7 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     add("<h2>Timeline</h2>");
     add(&svg::draw(
         case,
-        report,
+        run,
         assessment
             .agreement
             .as_ref()
@@ -78,7 +79,7 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     additions.iter().for_each(|additions| add(&additions.section));
     add(&findings::agreement(&assessment));
     add(&findings::verdicts(&assessment));
-    for program in report.programs() {
+    for program in &run.programs {
         add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
     }
     add("<h2>Injected faults</h2>\n<table>");

@@ -10,9 +10,9 @@ use std::ops::Range;
 use checkers::wording::counted;
 
 use super::{escaped, seconds};
-use crate::case::Case;
+use crate::case::RunSpec;
 use crate::case::agreement::AroundFault;
-use crate::case::report::Report;
+use crate::case::run_report::RunReport;
 use crate::faults::Fault;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
 use crate::support::program_report::ProgramReport;
@@ -45,12 +45,12 @@ const RESPONSE_WIDTH: f64 = 1.5;
 /// Draws the timeline. If `labels` are given for the time axis, the picture uses a single scale and fits the page however long the run
 /// is.
 pub(super) fn draw(
-    case: &Case,
-    report: &Report,
+    case: &RunSpec,
+    run: &RunReport,
     faults: &[AroundFault],
     labels: Option<&[(u64, String)]>,
 ) -> String {
-    let timeline = &report.timeline;
+    let (report, timeline) = (&run.report, &run.report.timeline);
     let last = timeline
         .events
         .iter()
@@ -68,7 +68,7 @@ pub(super) fn draw(
     let lanes_y = 34.0 + ROW_HEIGHT * to_f64(LABEL_ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
     let programs_y = lanes_y + to_f64(nodes.len() as u64) * (LANE_HEIGHT + LANE_GAP);
-    let seals_y = programs_y + to_f64(report.programs().count() as u64) * PROGRAM_HEIGHT;
+    let seals_y = programs_y + to_f64(run.programs.len() as u64) * PROGRAM_HEIGHT;
     let mut canvas = Canvas {
         out: String::new(),
         scenario_width: if quiet_ms < end_ms { scenario_width } else { width },
@@ -99,7 +99,7 @@ pub(super) fn draw(
         canvas.cut_off(timeline, node);
         canvas.requests(timeline, node);
     }
-    for (position, program) in (0..).zip(report.programs()) {
+    for (position, program) in (0..).zip(&run.programs) {
         canvas.program(timeline, program, programs_y + to_f64(position) * PROGRAM_HEIGHT);
     }
     canvas.seals(timeline);

@@ -1,0 +1,54 @@
+//! The whole result of a run, and its conversion from and to the public [`Report`], which can't gain fields.
+
+use serde::Serialize;
+
+use super::report::Report;
+use crate::faults::timeline::EventKind;
+use crate::program::ProgramReport;
+
+/// The result of a run.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct RunReport {
+    #[serde(flatten)]
+    pub(crate) report: Report,
+    /// The exit code and output of each of the scenario's programs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) programs: Vec<ProgramReport>,
+}
+
+impl RunReport {
+    /// Adds the programs' reports, and what they are evidence of.
+    pub(crate) fn add_programs(&mut self, programs: Vec<ProgramReport>) {
+        if !programs.is_empty() {
+            let succeeded = programs.iter().filter(|program| program.exit_code == Some(0));
+            let requests = programs.iter().map(|program| program.requests).sum();
+            let report = &mut self.report;
+            report.checked(
+                "program",
+                succeeded.count() as u64,
+                "program(s) exited with code 0",
+            );
+            report.checked("lockstep", requests, "request(s) of programs relayed");
+        }
+        self.programs.extend(programs);
+    }
+}
+
+impl From<Report> for RunReport {
+    fn from(mut report: Report) -> Self {
+        let programs = report.programs().cloned().collect();
+        let events = &mut report.timeline.events;
+        events.retain(|event| !matches!(event.what, EventKind::Program(_)));
+        RunReport { report, programs }
+    }
+}
+
+impl From<RunReport> for Report {
+    fn from(run: RunReport) -> Self {
+        let mut report = run.report;
+        for program in run.programs {
+            report.add_event(EventKind::Program(Box::new(program)));
+        }
+        report
+    }
+}
