@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use crate::support::history_file;
+use crate::examples::Source;
+use crate::support::{history_file, program};
 use crate::tools::findings::Detail;
 use crate::tools::{bench, shrink};
-use crate::{chaos, commands, community, examples, exhaust, explore_scenario, mutants};
+use crate::{chaos, commands, community, examples, exhaust, explore_scenario, help, mutants};
 
 /// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a seventh of a run's time.
 /// A process runs only one seed, so its memory doesn't accumulate.
@@ -23,21 +24,13 @@ fn keep_memory() {
     unsafe { libmimalloc_sys::mi_option_set(PURGE_DELAY, -1) }
 }
 
-/// The end of `--help`.
-const AFTER_HELP: &str = "\
-Try: gridseal-sim --example minority-partition
-     gridseal-sim scenario minority-partition.toml
-
-To run a real cluster, inject faults into it, or study a community, see `gridseal --help`.";
-
 /// Runs the production node code under faults, in virtual time, and checks its guarantees.
 #[derive(Parser)]
 #[command(
     name = "gridseal-sim",
     version,
     arg_required_else_help = true,
-    args_conflicts_with_subcommands = true,
-    after_help = AFTER_HELP
+    args_conflicts_with_subcommands = true
 )]
 struct Cli {
     /// Writes an example scenario into the working directory, such as `outage`. Without a name, lists them.
@@ -92,6 +85,16 @@ struct ForSeed<A: Args> {
     args: A,
     #[command(flatten)]
     listing: commands::Listing,
+    /// Never valid. It only improves the error for a user who tries to run a scenario in this way.
+    #[arg(hide = true, value_name = "FILE", value_parser = refuse_file)]
+    _file: Option<String>,
+}
+
+fn refuse_file(file: &str) -> Result<String, String> {
+    let (name, file) = (program::name(), program::quoted(file));
+    Err(format!(
+        "this command draws its faults from --seed; to run a scenario, use `{name} scenario {file}`"
+    ))
 }
 
 #[derive(Subcommand)]
@@ -104,14 +107,19 @@ enum Command {
     Disaster(WithHistory<ForSeed<commands::DisasterArgs>>),
     /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
     Explore(explore_scenario::Arguments),
-    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that it makes the promised progress.
+    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the nodes agree and make the promised progress.
     Exhaust(exhaust::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
     Replay(WithHistory<ForFile<commands::ReplayArgs>>),
-    /// Runs scenario files and reports which expectations are met.
-    Scenario(WithHistory<ForFile<commands::ScenarioArgs>>),
+    /// Runs scenario files or built-in examples, and reports whether the nodes agree and which expectations are met.
+    Scenario {
+        #[command(flatten)]
+        args: WithHistory<ForFile<commands::ScenarioArgs>>,
+        #[command(flatten)]
+        options: commands::ScenarioOptions,
+    },
     /// Runs a community's scenario with several seeds and settings, and compares what the faults cost.
     Sweep {
         #[command(flatten)]
@@ -135,9 +143,10 @@ impl Command {
             Self::Disaster(given) => given.args.args.output.filter().map(drop),
             Self::Exhaust(args) => args.validate(),
             Self::Replay(given) => given.args.args.validate(),
-            Self::Scenario(WithHistory { args: given, history }) => {
-                given.args.validate(&given.settings, history.is_some())
-            }
+            Self::Scenario {
+                args: WithHistory { args: given, history },
+                options,
+            } => given.args.validate(options, &given.settings, history.is_some()),
             Self::Chaos(options) => options.validate(),
             Self::Mutants(options) => options.validate(),
             Self::Explore(_) | Self::Shrink(_) | Self::Sweep { .. } | Self::Bench(_) => Ok(()),
@@ -149,9 +158,10 @@ impl Command {
         match self {
             Self::Run(given) => !given.args.args.seed.output.json,
             Self::Disaster(given) => !given.args.args.output.json,
-            Self::Scenario(given) => {
+            Self::Scenario { args: given, .. } => {
                 let args = &given.args.args;
-                !args.json && matches!(&args.files[..], [file] if community::is_scenario(file))
+                !args.json
+                    && matches!(&args.files[..], [name] if Source::find(name).is_ok_and(|source| community::is_scenario(&source.file)))
             }
             Self::Explore(_)
             | Self::Exhaust(_)
@@ -190,8 +200,8 @@ fn execute(command: Command) -> std::io::Result<bool> {
         Command::Replay(args) => {
             args.run(|given| commands::replay_with(&given.args, &given.settings, given.detail()))
         }
-        Command::Scenario(args) => {
-            args.run(|given| commands::scenario_with(&given.args, &given.settings, given.detail()))
+        Command::Scenario { args, options } => {
+            args.run(|given| commands::scenario_with(&given.args, &options, &given.settings, given.detail()))
         }
         Command::Sweep { args, grid } => community::sweep::run_grid(&args, &grid),
         Command::Bench(args) => commands::bench(&args),
@@ -203,7 +213,8 @@ fn execute(command: Command) -> std::io::Result<bool> {
 /// Runs the command line. The program should use mimalloc as its allocator.
 pub fn main() -> ExitCode {
     keep_memory();
-    let cli = Cli::parse();
+    let matches = help::grouped(Cli::command()).get_matches();
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let result = match cli.command {
         Some(command) => execute(command),
         None => examples::write(&cli.example.unwrap_or_default()),
@@ -215,6 +226,35 @@ pub fn main() -> ExitCode {
             let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
             eprintln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
             ExitCode::from(2)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_help_lists_every_command_once() {
+        let mut command = Cli::command();
+        command.build();
+        let mut all = Vec::from_iter(command.get_subcommands().map(clap::Command::get_name));
+        let groups = help::GROUPS.iter().flat_map(|(_, commands)| *commands);
+        let mut listed = Vec::from_iter(groups.map(|(name, _)| *name));
+        assert_eq!(listed[..2], ["scenario", "exhaust"]);
+        all.sort_unstable();
+        listed.sort_unstable();
+        assert_eq!(listed, all);
+    }
+
+    #[test]
+    fn a_file_after_run_points_to_scenario() {
+        for arguments in [
+            &["run", "my file.toml"][..],
+            &["run", "--seed", "1", "my file.toml"],
+        ] {
+            let error = validate(arguments).unwrap_err().to_string();
+            assert!(error.contains(" scenario 'my file.toml'`"), "{error}");
         }
     }
 }

@@ -1,9 +1,10 @@
-//! The built-in example scenarios, which `--example NAME` writes into the working directory.
+//! The built-in example scenarios, which `--example NAME` writes into the working directory and `scenario NAME` runs.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use server::outln;
+use server::{errln, outln};
+use tempfile::TempDir;
 
 use crate::support::output::write_error;
 use crate::support::program;
@@ -12,6 +13,20 @@ use crate::support::program;
 const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
 /// The files of `sim/communities`, which use the example community of studies.
 const COMMUNITIES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/communities.rs"));
+
+/// The examples that the list begins with.
+const MOST_USEFUL: [&str; 10] = [
+    "ppa-partition",
+    "isolated-leader",
+    "minority-partition",
+    "power-loss-of-all",
+    "rolling-restart",
+    "wrong-ledger-falls-out",
+    "three-distant-sites",
+    "outage",
+    "agents",
+    "retry",
+];
 
 /// The example with a user's program: its name, and its files with the scenario first.
 const PROGRAM: (&str, [(&str, &str); 2]) = (
@@ -77,27 +92,98 @@ fn files(name: &str) -> Option<Vec<(String, String)>> {
     Some(files)
 }
 
-fn format_list(examples: &[(&str, &str)]) -> String {
-    let line = |(name, text): &(&str, &str)| {
-        let table: toml::Table = text.parse().unwrap_or_default();
-        let title = table.get("title").and_then(toml::Value::as_str);
-        format!("\n  {name:<40} {}", title.unwrap_or_default())
-    };
-    examples.iter().map(line).collect()
+fn format_line(&(name, text): &(&str, &str)) -> String {
+    let table: toml::Table = text.parse().unwrap_or_default();
+    let title = table.get("title").and_then(toml::Value::as_str);
+    format!("  {name:<38} {}\n", title.unwrap_or_default())
 }
 
-/// Writes an example's files. Fails instead of overwriting a file with different content.
+/// Lists every example once, with its title.
+fn list() -> String {
+    let program = [(PROGRAM.0, PROGRAM.1[0].1)];
+    let all = || SCENARIOS.iter().chain(COMMUNITIES).chain(&program);
+    let first = MOST_USEFUL
+        .iter()
+        .filter_map(|first| all().find(|(name, _)| name == first));
+    let first = String::from_iter(first.map(format_line));
+    let others = |examples: &[(&str, &str)]| {
+        let others = examples.iter().filter(|(name, _)| !MOST_USEFUL.contains(name));
+        String::from_iter(others.map(format_line))
+    };
+    format!(
+        "Start with these:\n{first}\nMore with a community of twenty houses:\n{}\nMore with the built-in clients:\n{}\n\
+         `{name} scenario NAME` runs an example, and `{name} --example NAME` writes it here for you to edit.",
+        others(COMMUNITIES),
+        others(SCENARIOS),
+        name = program::name()
+    )
+}
+
+fn write_files(folder: &Path, files: &[(String, String)]) -> io::Result<()> {
+    for (path, text) in files {
+        let path = folder.join(path);
+        let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+        folder
+            .and_then(|()| std::fs::write(&path, text))
+            .map_err(|e| write_error(&path, &e))?;
+    }
+    Ok(())
+}
+
+/// A scenario that the command line names: a file, or else a built-in example.
+pub(crate) struct Source {
+    pub(crate) file: PathBuf,
+    /// Holds the files of a built-in example while it runs.
+    folder: Option<TempDir>,
+}
+
+impl Source {
+    pub(crate) fn find(name: &Path) -> io::Result<Source> {
+        let example = name
+            .to_str()
+            .filter(|_| name.is_dir() || !name.exists())
+            .and_then(files);
+        let (mut file, mut folder) = (name.to_owned(), None);
+        if let Some(files) = example {
+            let temporary = tempfile::Builder::new().prefix("gridseal-example-").tempdir()?;
+            write_files(temporary.path(), &files)?;
+            file = temporary.path().join(&files[0].0);
+            folder = Some(temporary);
+        } else if !name.exists() && name.extension().is_none() {
+            let (name, program) = (name.display(), program::name());
+            let what = format!("{name}: no such file or example; `{program} --example` lists the examples");
+            return Err(io::Error::new(io::ErrorKind::NotFound, what));
+        }
+        Ok(Source { file, folder })
+    }
+
+    pub(crate) fn is_built_in(&self) -> bool {
+        self.folder.is_some()
+    }
+
+    /// Warns if this is an example of which the working directory has a copy, because the user may have edited that.
+    pub(crate) fn warn_of_copy(&self) {
+        let copy = self
+            .folder
+            .as_ref()
+            .and_then(|folder| self.file.strip_prefix(folder).ok());
+        if let Some(copy) = copy.filter(|copy| copy.exists()) {
+            errln!(
+                "warning: this runs the built-in example; to run your copy, name the file {}",
+                copy.display()
+            );
+        }
+    }
+}
+
+/// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file with different content.
 pub fn write(name: &str) -> io::Result<bool> {
+    if name.is_empty() {
+        outln!("{}", list());
+        return Ok(true);
+    }
     let Some(files) = files(name) else {
-        let problem = match name {
-            "" => "--example needs a name".to_owned(),
-            _ => format!("unknown example {name:?}"),
-        };
-        let (communities, scenarios) = (format_list(COMMUNITIES), format_list(SCENARIOS));
-        let programs = format_list(&[(PROGRAM.0, PROGRAM.1[0].1)]);
-        return Err(io::Error::other(format!(
-            "{problem}.\nA community of twenty houses under faults:{communities}\nA program of your own under faults:{programs}\nThe built-in workload under faults:{scenarios}"
-        )));
+        return Err(io::Error::other(format!("unknown example {name:?}.\n{}", list())));
     };
     for (path, text) in &files {
         if Path::new(path).exists() && std::fs::read(path).ok().as_deref() != Some(text.as_bytes()) {
@@ -105,13 +191,7 @@ pub fn write(name: &str) -> io::Result<bool> {
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, what));
         }
     }
-    for (path, text) in &files {
-        let path = Path::new(path);
-        let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        folder
-            .and_then(|()| std::fs::write(path, text))
-            .map_err(|e| write_error(path, &e))?;
-    }
+    write_files(Path::new(""), &files)?;
     let paths: Vec<&str> = files.iter().map(|(path, _)| path.as_str()).collect();
     outln!(
         "Wrote {}.\nRun it with: {} scenario {}",
@@ -126,6 +206,18 @@ pub fn write(name: &str) -> io::Result<bool> {
 mod tests {
     use super::*;
     use crate::community::{Overrides, load};
+
+    #[test]
+    fn the_list_has_each_example_once_and_the_most_useful_first() {
+        let list = list();
+        let names = list
+            .lines()
+            .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+        let names = Vec::from_iter(names);
+        assert_eq!(names[..10], MOST_USEFUL);
+        assert_eq!(names.len(), SCENARIOS.len() + COMMUNITIES.len() + 1);
+        assert!(names.iter().all(|name| files(name).is_some()));
+    }
 
     #[test]
     fn every_example_is_valid() {

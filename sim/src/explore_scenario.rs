@@ -14,6 +14,7 @@ use server::outln;
 
 use crate::case::{Expect, RunSpec};
 use crate::community;
+use crate::support::availability::Worst;
 use crate::support::child::{self, CaseOutcome};
 use crate::support::program;
 use crate::tools::explore::{ExploreArgs, FailedSeed};
@@ -41,6 +42,9 @@ struct Summary {
     expectations: Vec<Tally>,
     /// The failing seeds, each with its first violation or else its first unmet expectation.
     failed: Vec<FailedSeed>,
+    worst: Worst,
+    /// The number of seeds that compared no seal between nodes, or ended early.
+    agreement_not_checked: u64,
 }
 
 /// An expectation, and the number of seeds that met it.
@@ -63,6 +67,8 @@ impl Summary {
             without_violation: 0,
             expectations: stated.map(tally).collect(),
             failed: Vec::new(),
+            worst: Worst::default(),
+            agreement_not_checked: 0,
         }
     }
 
@@ -71,6 +77,8 @@ impl Summary {
         let mut violations = run.outcome.violations.iter();
         let violation = violations.find(|violation| !is_expected(&violation.checker));
         self.seeds += 1;
+        self.worst.add(&format!("seed {seed}"), &run.availability);
+        self.agreement_not_checked += u64::from(run.nodes_agree.is_none());
         self.without_violation += u64::from(violation.is_none());
         let judged = case.expect.iter().zip(run.judgements());
         let stated = judged.filter(|(expect, _)| **expect != Expect::Promises);
@@ -103,6 +111,17 @@ impl fmt::Display for Summary {
             let mark = if met == self.seeds { '✓' } else { '✗' };
             writeln!(f, "  {mark} {what}: {met} of {} seeds", self.seeds)?;
         }
+        if self.agreement_not_checked > 0 {
+            writeln!(
+                f,
+                "  ? agreement not checked: {} of {} seeds",
+                self.agreement_not_checked, self.seeds
+            )?;
+        }
+        self.worst
+            .lines()
+            .iter()
+            .try_for_each(|line| writeln!(f, "{line}"))?;
         self.failed.iter().try_for_each(|failed| match &*failed.checker {
             EXPECTATION => writeln!(f, "seed {}: {}", failed.seed, failed.what),
             _ => writeln!(f, "{failed}"),
@@ -177,7 +196,9 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
             options(first.seed)
         ),
     };
-    outln!("{}: {}\n{summary}{verdict}", file.display(), case.title);
+    let note = case.rules_note().filter(|_| !community::is_scenario(file));
+    let note = note.map(|note| note + "\n").unwrap_or_default();
+    outln!("{}: {}\n{note}{summary}{verdict}", file.display(), case.title);
     Ok(summary.ok)
 }
 
@@ -211,7 +232,7 @@ mod tests {
         ] {
             let expectations = Vec::from_iter(met.into_iter().map(|met| json!({"met": met})));
             let run = json!({
-                "expectations": expectations,
+                "expectations": expectations, "nodes_agree": true,
                 "trace": "", "virtual_s": 1.0, "wall_s": 1.0, "unmet": Vec::from_iter(unmet),
                 "violations": [{"at_ms": 5, "checker": checker, "what": "bad"}],
             });

@@ -1,7 +1,7 @@
 //! A deterministic simulator: runs the production node code under faults in virtual time and checks its guarantees.
 //!
 //! Each module uses only those listed after it:
-//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, [`community`]: the command line, and scenarios in which a study's community trades.
+//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, `help`, [`community`]: the command line, and scenarios in which a study's community trades.
 //! - [`tools`], [`chaos`]: seed exploration, shrinking, reports, and tests with real processes.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
 //! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
@@ -32,6 +32,7 @@ mod exhaust;
 mod explore_scenario;
 pub mod faults;
 pub mod harness;
+mod help;
 pub mod mutants;
 pub mod program;
 pub mod support;

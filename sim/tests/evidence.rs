@@ -1,49 +1,17 @@
 //! A run reports what it checked, what it left unchecked, and how the nodes agreed.
 
-use std::process::Command;
-
 use serde_json::Value;
 
+use crate::folder::{Folder, assert_contains};
+
 /// A folder with one scenario.
-struct Scenario(tempfile::TempDir);
-
-impl Scenario {
-    fn new(text: &str) -> Self {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        std::fs::write(
-            dir.path().join("s.toml"),
-            format!("title = 't'\nclients = 1\n{text}"),
-        )
-        .expect("a file");
-        Scenario(dir)
-    }
-
-    /// Runs the simulator, asserts its exit code and returns its output.
-    #[track_caller]
-    fn run(&self, args: &str, code: i32) -> String {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_sim"));
-        let output = command.args(args.split(' ')).current_dir(self.0.path()).output();
-        let output = output.expect("the simulator runs");
-        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        assert_eq!(output.status.code(), Some(code), "{text}");
-        text
-    }
-
-    fn read(&self, file: &str) -> String {
-        std::fs::read_to_string(self.0.path().join(file)).expect(file)
-    }
-}
-
-#[track_caller]
-fn assert_contains(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "`{part}` is missing in:\n{text}");
-    }
+fn folder_with(text: &str) -> Folder {
+    Folder::with(&[("s.toml", &format!("title = 't'\nclients = 1\n{text}"))])
 }
 
 #[test]
 fn an_expectation_that_was_not_checked_fails_the_scenario() {
-    let scenario = Scenario::new(
+    let scenario = folder_with(
         "nodes = 3\nseed = 77000005\nduration = '4s'\nlying_disks = true\n\
          expect = ['breaks state machine safety', 'no acknowledged write is lost', 'node 1 leads at 3900ms']\n\
          fault = [{ at = '2s', do = 'power-cut', nodes = [1, 2, 3], loses = 'everything', for = '100ms' },\n\
@@ -68,7 +36,7 @@ fn an_expectation_that_was_not_checked_fails_the_scenario() {
 
 #[test]
 fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
-    let scenario = Scenario::new(
+    let scenario = folder_with(
         "nodes = 1\nduration = '1s'\nexpect = ['every node shows the same', 'no acknowledged write is lost']\n\
          fault = [{ at = '1ms', do = 'isolate-leader' }, { at = '500ms', do = 'crash-at-change' },\n\
                   { at = '600ms', do = 'transfer', node = 1 }]",
@@ -82,7 +50,7 @@ fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
             "? every node shows the same: not checked: there was nothing to check",
             " acknowledged writes found on 1 node\n",
             "FAILED: 1 of 2 expectations met, 1 not checked; ",
-            "; 3 faults never struck\n",
+            "; agreement not checked; 3 faults never struck\n",
         ],
     );
 }
@@ -118,7 +86,7 @@ fn assert_timeline_agrees(page: &str) {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_seals_that_a_fault_keeps_uncertified_are_explained() {
-    let scenario = Scenario::new(
+    let scenario = folder_with(
         "duration = '3s'\nworkload = { settle = 1, seal_epoch = 1 }\n\
          fault = [{ at = '1s', do = 'kill', nodes = [1, 2] }]",
     );
@@ -133,7 +101,7 @@ fn gate_seals_that_a_fault_keeps_uncertified_are_explained() {
 
 #[test]
 fn a_random_run_fits_on_a_screen_and_lists_its_counters_on_request() {
-    let scenario = Scenario::new("");
+    let scenario = folder_with("");
     let brief = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1", 0);
     assert!(brief.lines().count() <= 24 && !brief.contains("syncs"), "{brief}");
     let full = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1 --counters --guarantees", 0);
@@ -142,7 +110,7 @@ fn a_random_run_fits_on_a_screen_and_lists_its_counters_on_request() {
 
 #[test]
 fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
-    let scenario = Scenario::new(
+    let scenario = folder_with(
         "nodes = 3\nseed = 2\nduration = '6s'\nworkload = { settle = 2, seal_epoch = 1 }\n\
          expect = ['node 1 catches up within 1s']\n\
          fault = [{ at = '1500ms', do = 'partition', nodes = [1], for = '4s' }]",
@@ -167,7 +135,7 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
         &[
             &digest[..12],
             "n1 is cut off from the majority, 1.500 s to 5.500 s",
-            "the axis changes its scale here",
+            "<details><summary>the final checks, from 6.000 s to ",
             "Steps of the final checks",
             " acknowledged writes found on 3 nodes",
         ],
@@ -176,7 +144,7 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
 
 #[test]
 fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
-    let scenario = Scenario::new(
+    let scenario = folder_with(
         "nodes = 1\nduration = '2s'\nworkload = { settle = 1 }\nfault = [{ at = '1500ms', do = 'kill', node = 1 }]",
     );
     let [with, without] = ["replay s.toml --json --history h.jsonl", "replay s.toml --json"]
@@ -216,11 +184,11 @@ fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
 
 #[test]
 fn guarantees_are_listed_only_on_request() {
-    let scenario = Scenario::new("nodes = 1\nduration = '1s'\nworkload = { settle = 1 }");
+    let scenario = folder_with("nodes = 1\nduration = '1s'\nworkload = { settle = 1 }");
     let brief = scenario.run("scenario s.toml", 0);
     assert_contains(
         &brief,
-        &["--guarantees lists them\n\nPASSED: no guarantee violated\n"],
+        &["--guarantees lists them\n\nPASSED: no guarantee violated; agreement not checked\n"],
     );
     assert!(!brief.contains("✓ oracle"), "{brief}");
     assert_contains(&scenario.run("scenario s.toml --guarantees", 0), &["✓ oracle"]);

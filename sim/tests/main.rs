@@ -5,11 +5,15 @@ mod compat;
 mod determinism;
 mod evidence;
 mod exhaust;
+mod folder;
 mod own_scenarios;
 mod programs;
 mod promises;
+mod regression_files;
 mod scenarios;
 mod single_faults;
+mod timing;
+mod trades;
 mod workload;
 
 /// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if tokio's task ids start at the

@@ -76,18 +76,12 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     assert_eq!(replays[0]["trace"], replays[1]["trace"]);
     assert_eq!(
         sim(&["scenario", &minimized]).status.code(),
-        Some(0),
-        "the minimized case expects its violation"
+        Some(1),
+        "the minimized case fails until the bug is mended"
     );
 
     let page = std::fs::read_to_string(&html).expect("the report");
-    for part in [
-        "violated, as expected",
-        "<svg",
-        ">n1</text>",
-        "is down",
-        "Violations",
-    ] {
+    for part in ["FAILED: ", "<svg", ">n1</text>", "is down", "Violations"] {
         assert!(page.contains(part), "`{part}` in the report");
     }
     let without_namespace = page.replace("http://www.w3.org/2000/svg", "");

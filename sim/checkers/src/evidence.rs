@@ -51,6 +51,8 @@ pub struct Evidence {
     left_out: BTreeMap<u64, LeftOut>,
     /// The number of seals that at least two nodes computed alike.
     pub seals_compared: u64,
+    /// The number of contracts' deliveries and their corrections that were compared with the oracle.
+    pub deliveries_compared: u64,
 }
 
 impl Evidence {
@@ -85,6 +87,7 @@ impl Evidence {
     /// Adds all of `other`.
     pub fn merge(&mut self, other: &Evidence) {
         self.seals_compared += other.seals_compared;
+        self.deliveries_compared += other.deliveries_compared;
         for (checker, counts) in &other.counts {
             for (count, what) in counts {
                 self.add(checker, *count, what.clone());

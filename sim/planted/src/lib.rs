@@ -16,6 +16,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 static PLANTED: OnceLock<String> = OnceLock::new();
 static REACHED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new());
 static TURNS: AtomicU64 = AtomicU64::new(0);
+/// The node whose code is running, or 0.
+static NODE: AtomicU64 = AtomicU64::new(0);
 
 /// Enables a bug in this process. Returns `false` if a bug is already enabled, or if this build has no planted bugs.
 pub fn plant(name: &str) -> bool {
@@ -42,4 +44,16 @@ pub fn reached() -> BTreeMap<&'static str, u64> {
 /// node, as a randomly keyed hash map would.
 pub fn turn() -> u64 {
     TURNS.fetch_add(1, Ordering::Relaxed)
+}
+
+/// Records which node's code runs from now on, if any.
+#[doc(hidden)]
+pub fn enter(node: Option<u64>) {
+    NODE.store(node.unwrap_or(0), Ordering::Relaxed);
+}
+
+/// Returns the node whose code is running. It serves bugs of a single node in code that doesn't know its node, such as the ledger.
+#[doc(hidden)]
+pub fn node() -> Option<u64> {
+    Some(NODE.load(Ordering::Relaxed)).filter(|node| *node > 0)
 }

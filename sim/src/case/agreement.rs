@@ -1,13 +1,15 @@
-//! Shows the nodes' agreement: each node's newest block before, during and after each fault, and at the end of the run.
+//! Shows the nodes' agreement: each node's newest block and its PPAs' deliveries before, during and after each fault, and at the end.
 
 use std::collections::BTreeMap;
 
 use checkers::evidence::Evidence;
 use serde::Serialize;
 
+use super::deliveries::{Deliveries, Ppa};
 use super::uncertified::Uncertified;
 use crate::faults::spans::Span;
 use crate::faults::timeline::{Event, EventKind, Timeline};
+use crate::support::child::LastingDeliveries;
 use crate::support::trace::Origin;
 
 /// A node's newest block at one moment.
@@ -18,6 +20,8 @@ pub(crate) struct Newest {
     pub(crate) digest: Option<String>,
     /// Whether the node is running. If not, the block is the last that it had.
     pub(crate) running: bool,
+    /// The energy that its sealed PPAs have delivered; `None` in a run without deliveries.
+    pub(crate) delivered_wh: Option<i64>,
 }
 
 /// The newest block of each node that has started so far.
@@ -47,13 +51,18 @@ pub(crate) struct Agreement {
     pub(crate) seals_made: u64,
     /// The seals that at least two healthy nodes computed alike.
     pub(crate) seals_compared: u64,
+    /// The deliveries that were compared with the oracle.
+    pub(crate) deliveries_compared: u64,
+    /// Empty if none delivered, or if there are many.
+    pub(crate) ppas: Vec<Ppa>,
+    pub(crate) lasting: Vec<LastingDeliveries>,
     pub(crate) faults: Vec<AroundFault>,
     pub(crate) at_end: Blocks,
 }
 
 impl Agreement {
     /// Returns `None` if no node had a block, or if this kind of run doesn't record blocks.
-    pub(crate) fn of(timeline: &Timeline, evidence: &Evidence) -> Option<Self> {
+    pub(crate) fn of(timeline: &Timeline, evidence: &Evidence, deliveries: &Deliveries) -> Option<Self> {
         let is_relevant = |event: &&Event| {
             matches!(
                 event.what,
@@ -65,22 +74,40 @@ impl Agreement {
             .iter()
             .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
         let left_out = evidence.left_out_of("agreement");
-        let around = |span| AroundFault::new(span, timeline, &events, &left_out);
+        let around = |span| AroundFault::new(span, timeline, &events, &left_out, deliveries);
+        let highest = |at_ms| deliveries.highest_before(at_ms, &left_out);
+        let lasting = timeline.events.iter().filter_map(|event| match &event.what {
+            EventKind::Lasting(period) => Some(LastingDeliveries {
+                from_ms: period.from_ms,
+                delivered_wh: highest(period.until_ms + 1) - highest(period.from_ms + 1),
+            }),
+            _ => None,
+        });
         Some(Agreement {
             seals_made: seals_made(&events),
             seals_compared: evidence.seals_compared,
+            deliveries_compared: evidence.deliveries_compared,
+            ppas: deliveries.ppas.clone(),
+            lasting: lasting.collect(),
             faults: timeline.spans().into_iter().map(around).collect(),
-            at_end: blocks_after(&events),
+            at_end: with_deliveries(blocks_after(&events), deliveries, u64::MAX),
         })
     }
 }
 
 impl AroundFault {
-    fn new(span: Span, timeline: &Timeline, events: &[&Event], left_out: &[u64]) -> Self {
+    fn new(
+        span: Span,
+        timeline: &Timeline,
+        events: &[&Event],
+        left_out: &[u64],
+        deliveries: &Deliveries,
+    ) -> Self {
         let position = |ms: u64| events.partition_point(|event| event.at_ms < ms);
         let (start, end) = (position(span.lasts.start), position(span.lasts.end));
         let during = blocks_after(&events[..end]);
         let (mut after, mut after_ms) = (during.clone(), span.lasts.end);
+        let mut seen_until_ms = after_ms;
         let mut later = events[end..].chunk_by(|a, b| a.at_ms == b.at_ms);
         let compared = during.iter().filter(|(node, _)| !left_out.contains(node));
         let reached = compared.filter_map(|(_, newest)| newest.block).max();
@@ -89,6 +116,7 @@ impl AroundFault {
         {
             simultaneous.iter().for_each(|event| update(&mut after, event));
             after_ms = simultaneous[0].at_ms;
+            seen_until_ms = after_ms + 1;
         }
         AroundFault {
             faults: span.faults.iter().map(ToString::to_string).collect(),
@@ -96,9 +124,9 @@ impl AroundFault {
             until_ms: span.lasts.end,
             seals_made: seals_made(&events[start..end]),
             uncertified: Uncertified::during(&timeline.events, &span.lasts),
-            before: blocks_after(&events[..start]),
-            during,
-            after,
+            before: with_deliveries(blocks_after(&events[..start]), deliveries, span.lasts.start),
+            during: with_deliveries(during, deliveries, span.lasts.end),
+            after: with_deliveries(after, deliveries, seen_until_ms),
             after_ms,
         }
     }
@@ -115,6 +143,14 @@ fn have_converged(blocks: &Blocks, left_out: &[u64], reached: Option<u64>) -> bo
 fn blocks_after(events: &[&Event]) -> Blocks {
     let mut blocks = Blocks::new();
     events.iter().for_each(|event| update(&mut blocks, event));
+    blocks
+}
+
+/// Adds what each node with a block had delivered just before a time.
+fn with_deliveries(mut blocks: Blocks, deliveries: &Deliveries, at_ms: u64) -> Blocks {
+    for (node, newest) in &mut blocks {
+        newest.delivered_wh = newest.block.and(deliveries.before(*node, at_ms));
+    }
     blocks
 }
 
@@ -173,7 +209,18 @@ mod tests {
             events: events.map(|(at_ms, who, what)| Event { at_ms, who, what }).into(),
             begun: Vec::new(),
         };
-        let agreement = Agreement::of(&timeline, &Evidence::default()).unwrap();
+        let mut deliveries = Deliveries::default();
+        for (at_ms, node, wh) in [
+            (5, 1, 10),
+            (6, 2, 10),
+            (15, 1, 30),
+            (21, 1, 40),
+            (25, 2, 40),
+            (30, 1, 50),
+        ] {
+            deliveries.note(at_ms, node, wh);
+        }
+        let agreement = Agreement::of(&timeline, &Evidence::default(), &deliveries).unwrap();
         let indexes = |blocks: &Blocks| Vec::from_iter(blocks.values().filter_map(|newest| newest.block));
         let [fault] = &agreement.faults[..] else {
             panic!("{agreement:?}")
@@ -185,6 +232,12 @@ mod tests {
         assert_eq!(
             [&fault.before, &fault.during, &fault.after, &agreement.at_end].map(indexes),
             [[3, 3], [7, 3], [8, 8], [9, 8]]
+        );
+        let energy =
+            |blocks: &Blocks| Vec::from_iter(blocks.values().filter_map(|newest| newest.delivered_wh));
+        assert_eq!(
+            [&fault.before, &fault.during, &fault.after, &agreement.at_end].map(energy),
+            [[10, 10], [30, 10], [40, 40], [50, 40]]
         );
     }
 }

@@ -12,6 +12,7 @@ use super::report::Report;
 use super::run_report::RunReport;
 use super::verdict::Verdict;
 use crate::program::ProgramReport;
+use crate::support::availability::Availability;
 
 /// A planned fault that had no effect.
 #[derive(Debug, Serialize)]
@@ -31,6 +32,7 @@ pub(crate) struct Assessment<'a> {
     /// The first is the implicit one, that no unexpected violation occurred.
     pub(crate) expectations: Vec<(String, Verdict)>,
     pub(crate) agreement: Option<Agreement>,
+    pub(crate) availability: Availability,
     pub(crate) missed: Vec<Missed>,
     /// Whether the run passed.
     pub(crate) ok: bool,
@@ -55,7 +57,8 @@ impl<'a> Assessment<'a> {
         Assessment {
             report,
             programs: &run.programs,
-            agreement: Agreement::of(&report.timeline, &guarantees.evidence),
+            availability: run.availability(),
+            agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
             ok: expectations.iter().all(|(_, verdict)| verdict.is_met()),
             guarantees,
             expectations,
@@ -76,6 +79,20 @@ impl<'a> Assessment<'a> {
         names.map(|name| (name, self.guarantees.verdict(name))).collect()
     }
 
+    /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before that was certain.
+    pub(crate) fn nodes_agree(&self) -> Option<bool> {
+        match self.guarantees.verdict("agreement") {
+            Verdict::Violated(..) => Some(false),
+            Verdict::Met(_) if self.guarantees.evidence.seals_compared > 0 => Some(true),
+            _ => None,
+        }
+    }
+
+    /// Whether the nodes have a ledger, which those of `sim raft` don't.
+    pub(crate) fn has_ledger(&self) -> bool {
+        self.report.counts.contains_key("rules")
+    }
+
     /// The overall verdict, in one line.
     pub(crate) fn summary(&self) -> String {
         let guarantees = self.guarantee_verdicts();
@@ -94,6 +111,9 @@ impl<'a> Assessment<'a> {
         parts.extend(tally(self.expectations[1..].iter().map(|(_, verdict)| verdict)));
         if all_hold {
             parts.push("no guarantee violated".to_owned());
+        }
+        if all_hold && self.has_ledger() && self.nodes_agree().is_none() {
+            parts.push("agreement not checked".to_owned());
         }
         if !self.missed.is_empty() {
             parts.push(counted(self.missed.len() as u64, "fault(s) never struck"));
@@ -139,6 +159,8 @@ impl<'a> Assessment<'a> {
             .map(|(node, why)| json!({"node": node, "why": why}))
             .collect();
         object["never_struck"] = json!(self.missed);
+        object["availability"] = json!(self.availability);
+        object["nodes_agree"] = json!(self.nodes_agree());
         object["agreement"] = json!(self.agreement);
         object
     }

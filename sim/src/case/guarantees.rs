@@ -6,6 +6,7 @@ use checkers::evidence::Evidence;
 use checkers::wording::{self, counted};
 
 use super::report::Report;
+use super::timing::BEYOND_TIMING;
 use super::verdict::Verdict;
 use crate::faults::Fault;
 use crate::faults::timeline::EventKind;
@@ -37,8 +38,15 @@ impl<'a> Guarantees<'a> {
             return Verdict::wrong(first.what.clone());
         }
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
-        if matches!(checker, "majority progress" | "certificate progress") && self.had_unsupported_line() {
-            return Verdict::NotChecked("the network was worse than GridSeal supports".into());
+        if matches!(checker, "majority progress" | "certificate progress") {
+            if self.had_unsupported_line() {
+                return Verdict::NotChecked("the network was worse than GridSeal supports".into());
+            }
+            if self.report.counts.contains_key(BEYOND_TIMING) {
+                return Verdict::NotChecked(
+                    "the network was worse than the cluster's timing supports".into(),
+                );
+            }
         }
         match (
             self.evidence.describe(checker),

@@ -4,6 +4,8 @@
 
 pub(crate) mod agreement;
 pub(crate) mod assessment;
+mod availability;
+pub(crate) mod deliveries;
 pub mod expect;
 mod forger;
 mod frozen;
@@ -13,6 +15,7 @@ pub(crate) mod related;
 mod released;
 pub mod report;
 pub(crate) mod run_report;
+pub(crate) mod timing;
 pub(crate) mod uncertified;
 pub(crate) mod verdict;
 mod write;
@@ -26,6 +29,7 @@ pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::report::Report;
+use crate::case::timing::OwnTiming;
 use crate::case::verdict::Verdict;
 use crate::faults::{Fault, Plan};
 use crate::program::ProgramSpec;
@@ -69,6 +73,8 @@ pub(crate) struct RunSpec {
     pub(crate) rules: Option<u32>,
     /// The user's programs that take part.
     pub(crate) programs: Vec<ProgramSpec>,
+    /// Without one, the cluster has the default timing of its network, and the seed chooses the request timeout.
+    pub(crate) timing: Option<OwnTiming>,
 }
 
 impl Default for RunSpec {
@@ -92,6 +98,7 @@ impl Default for RunSpec {
             expect: Vec::new(),
             rules: None,
             programs: Vec::new(),
+            timing: None,
         }
     }
 }
@@ -180,7 +187,7 @@ impl RunSpec {
         .with_forger()
     }
 
-    /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`.
+    /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"` by default.
     pub(crate) fn is_wide_area(&self) -> bool {
         self.steps
             .iter()
@@ -238,6 +245,14 @@ impl RunSpec {
         verdicts
             .map(|(what, verdict)| (what, verdict.to_result()))
             .collect()
+    }
+
+    /// A sentence for a scenario that leaves its cluster with the oldest rules by default.
+    pub(crate) fn rules_note(&self) -> Option<String> {
+        let newest = ledger::state::rules_version::NEWEST;
+        (self.rules.is_none() && !self.parties).then(|| {
+            format!("The scenario has no `rules`, so the cluster starts with rules 1. To test the newest, write `rules = {newest}` at its top.")
+        })
     }
 
     pub(crate) fn has_programs(&self) -> bool {

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use toml::Spanned;
 
+use super::timing::OwnTiming;
 use super::{Expect, RunSpec};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step};
@@ -65,6 +66,8 @@ struct Raw {
     #[serde(default)]
     corrupt: Vec<Spanned<Corrupt>>,
     rules: Option<Spanned<u64>>,
+    network: Option<Spanned<toml::Value>>,
+    timing: Option<Spanned<toml::Value>>,
     workload: Option<Spanned<Mix>>,
     #[serde(default)]
     mute: Vec<Spanned<String>>,
@@ -167,6 +170,11 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
     let mut mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
     mix.generated_logs = raw.generated_logs;
     mix.thorough = raw.thorough;
+    let timing = raw.timing.as_ref().or(raw.network.as_ref()).map(|given| {
+        let [network, timing] = [&raw.network, &raw.timing].map(|key| key.as_ref().map(Spanned::get_ref));
+        OwnTiming::read(network, timing).map_err(|what| error_at(given.span().start, what))
+    });
+    let timing = timing.transpose()?;
     let duration_ms = match &raw.duration {
         None => defaults.duration_ms,
         Some(duration) => read_duration(&duration.get_ref().0)
@@ -279,6 +287,7 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
         expect,
         rules,
         programs,
+        timing,
     })
 }
 

@@ -70,11 +70,26 @@ impl From<&Case> for RunSpec {
             mix,
             rules,
             programs,
+            timing: None,
         }
     }
 }
 
 impl Case {
+    /// Converts the case of a file, unless that would lose a setting.
+    pub(crate) fn of_file(file: &str, case: RunSpec) -> Result<Self, CaseError> {
+        match case.timing {
+            None => Ok(Case::of(case)),
+            Some(_) => Err(CaseError {
+                file: file.to_owned(),
+                line: 0,
+                what: "a `Case` can't hold `network` or `[timing]`; run the file with `commands::scenario`"
+                    .to_owned(),
+            }),
+        }
+    }
+
+    /// Converts a case without a timing of its own.
     pub(crate) fn of(case: RunSpec) -> Self {
         let programs = case.programs.into_iter().map(Box::new).map(Expect::Program);
         Case {
@@ -145,12 +160,12 @@ impl Default for Case {
 
 /// Reads and parses a case file.
 pub fn load(path: &Path) -> Result<Case, CaseError> {
-    RunSpec::load(path).map(Case::of)
+    Case::of_file(&path.display().to_string(), RunSpec::load(path)?)
 }
 
 /// Parses a case from `text`. `file` is the name to use in errors.
 pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
-    RunSpec::parse(file, text).map(Case::of)
+    Case::of_file(file, RunSpec::parse(file, text)?)
 }
 
 #[cfg(test)]

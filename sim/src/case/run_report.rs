@@ -2,9 +2,11 @@
 
 use serde::Serialize;
 
+use super::deliveries::Deliveries;
 use super::report::Report;
 use crate::faults::timeline::EventKind;
 use crate::program::ProgramReport;
+use crate::support::warnings::Warnings;
 
 /// The result of a run.
 #[derive(Clone, Debug, Serialize)]
@@ -14,6 +16,10 @@ pub(crate) struct RunReport {
     /// The exit code and output of each of the scenario's programs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) programs: Vec<ProgramReport>,
+    #[serde(skip)]
+    pub(crate) deliveries: Deliveries,
+    #[serde(skip)]
+    pub(crate) warnings: Warnings,
 }
 
 impl RunReport {
@@ -39,7 +45,12 @@ impl From<Report> for RunReport {
         let programs = report.programs().cloned().collect();
         let events = &mut report.timeline.events;
         events.retain(|event| !matches!(event.what, EventKind::Program(_)));
-        RunReport { report, programs }
+        RunReport {
+            report,
+            programs,
+            deliveries: Deliveries::default(),
+            warnings: Warnings::new(),
+        }
     }
 }
 

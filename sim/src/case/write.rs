@@ -1,6 +1,7 @@
 //! Serializes a case to TOML that [`super::parse`] reads back unchanged.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
@@ -9,8 +10,18 @@ use crate::faults::duration::duration;
 use crate::workload::Mix;
 
 impl RunSpec {
-    /// Returns the case as the text of a TOML file.
+    /// Returns the case as the text of a TOML file that works anywhere on this machine.
     pub(crate) fn to_toml(&self) -> String {
+        self.to_toml_in(None)
+    }
+
+    /// Returns the text to be saved as `file`, which names the programs' folders relative to its own.
+    pub(crate) fn to_toml_for(&self, file: &Path) -> String {
+        let file = std::path::absolute(file).ok();
+        self.to_toml_in(file.as_deref().and_then(Path::parent))
+    }
+
+    fn to_toml_in(&self, folder: Option<&Path>) -> String {
         let mut out = String::new();
         let mut line = |args: std::fmt::Arguments<'_>| {
             // Writing to a string can't fail.
@@ -28,6 +39,9 @@ impl RunSpec {
             line(format_args!("rules = {rules}"));
         }
         line(format_args!("duration = \"{}\"", duration(self.duration_ms)));
+        if let Some(timing) = self.timing {
+            line(format_args!("timing = {timing}"));
+        }
         // Shrinking may have ended the case before its probes begin.
         if let Some(from_ms) = self.mix.probes_from_ms.filter(|ms| *ms < self.duration_ms) {
             line(format_args!("probes_from = \"{}\"", duration(from_ms)));
@@ -74,7 +88,7 @@ impl RunSpec {
             }
         }
         for program in &self.programs {
-            line(format_args!("\n{}", program.to_toml()));
+            line(format_args!("\n{}", program.to_toml(folder)));
         }
         for (at, fault) in &self.steps {
             line(format_args!("\n[[fault]]\n{}", fault.to_step(*at).trim_end()));

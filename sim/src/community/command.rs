@@ -38,7 +38,7 @@ pub struct Output<'a> {
 }
 
 /// Returns the folder `NAME-suffix` next to a scenario file.
-pub(super) fn sibling_folder(file: &Path, suffix: &str) -> PathBuf {
+pub(crate) fn sibling_folder(file: &Path, suffix: &str) -> PathBuf {
     let mut name = file.file_stem().unwrap_or_default().to_owned();
     name.push(format!("-{suffix}"));
     file.with_file_name(name)
@@ -67,11 +67,12 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 
 /// Runs a scenario, and returns whether all checks passed and all expectations are met.
 pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
-    execute_with(file, options, &Settings::default(), Detail::Summary, output)
+    execute_with(file, file, options, &Settings::default(), Detail::Summary, output)
 }
 
-/// Like [`execute`], with more settings that replace the file's.
+/// Like [`execute`], with more settings that replace the file's. The JSON calls the file `name`.
 pub(crate) fn execute_with(
+    name: &Path,
     file: &Path,
     options: &Options,
     settings: &Settings,
@@ -110,7 +111,7 @@ pub(crate) fn execute_with(
     if json {
         let mut object = match output.is_replay {
             true => json!(run),
-            false => json!({"file": file.display().to_string(), "title": case.title, "report": run}),
+            false => json!({"file": name.display().to_string(), "title": case.title, "report": run}),
         };
         object["unmet"] = json!(case.unmet(report));
         object["inconclusive"] = json!(case.inconclusive(report));

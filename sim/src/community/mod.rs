@@ -27,8 +27,8 @@ use std::sync::Arc;
 
 use study::Replay;
 
-pub(crate) use self::command::execute_with;
 pub use self::command::{Options, Output, execute};
+pub(crate) use self::command::{execute_with, sibling_folder};
 pub use self::read::{Overrides, is_scenario, load};
 pub(crate) use self::settings::Settings;
 use crate::case::RunSpec;

@@ -50,9 +50,8 @@ pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) 
         section: costs
             .map(|costs| section(costs, &faults(scenario, &run.report)))
             .unwrap_or_default(),
-        source: scenario.text.clone(),
     };
-    html::page_with(&scenario.case, run, Some(&additions))
+    html::page_with(&scenario.case, run, &scenario.text, Some(&additions))
 }
 
 /// Returns when faults were in force, in fractional epochs.

@@ -322,6 +322,7 @@ fn simulate(
     world.miss_armed();
     let (mut run, at_ms) = (RunReport::from(Report::new(case.seed, &world)), world.now_ms());
     run.add_programs(programs.finish(at_ms));
+    run.deliveries = std::mem::take(&mut observer.deliveries);
     let report = &mut run.report;
     let history = shared.cluster.history.lock();
     let (violations, mut evidence);

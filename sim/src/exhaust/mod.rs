@@ -19,17 +19,21 @@ use server::outln;
 use self::scenario::Template;
 use self::summary::{Run, Summary};
 use self::topology::Topology;
+use crate::case::timing::ClusterFile;
 use crate::support::child;
 use crate::support::output::{can_write, write_error};
 
 /// Arguments of `sim exhaust`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Arguments {
-    /// A scenario whose workload or program runs in every topology. Without one, each node is probed with a few writes and seals.
+    /// A scenario whose workload or program runs in every topology. Without one, a client at each node reports and seals the trades of two PPAs.
     file: Option<PathBuf>,
-    /// Number of voters, from 3 to 5; by default the scenario's.
-    #[arg(long, required_unless_present = "file", value_parser = clap::value_parser!(u64).range(3..=5))]
+    /// Number of voters, from 3 to 5; by default that of the cluster file, or else the scenario's.
+    #[arg(long, required_unless_present_any = ["file", "cluster"], value_parser = clap::value_parser!(u64).range(3..=5))]
     nodes: Option<u64>,
+    /// A cluster file, whose `network`, `[timing]` and number of nodes replace the scenario's.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
     /// Also tries each topology with one node that is dead, paused or undiallable, or whose disk hangs.
     #[arg(long)]
     node_faults: bool,
@@ -84,8 +88,8 @@ impl Arguments {
     /// Runs one topology from a file in `drafts`, and keeps its scenario if it fails.
     fn run_one(&self, template: &Template, topology: Topology, drafts: &Path) -> io::Result<Run> {
         let name = format!("{}-voters-{}.toml", topology.voters, topology.name());
-        let (draft, text) = (drafts.join(&name), template.scenario(&topology).to_toml());
-        std::fs::write(&draft, &text).map_err(|error| write_error(&draft, &error))?;
+        let (draft, case) = (drafts.join(&name), template.scenario(&topology));
+        std::fs::write(&draft, case.to_toml()).map_err(|error| write_error(&draft, &error))?;
         let mut arguments = vec![OsString::from("replay"), draft.into()];
         arguments.extend(self.plant.iter().flat_map(|bug| ["--plant".into(), bug.into()]));
         let limit = Duration::from_secs(self.limit_s);
@@ -98,7 +102,8 @@ impl Arguments {
         }
         let run = Run::new(template, topology, outcome, self.out.join(name));
         if let Some((_, file)) = &run.failure {
-            let written = std::fs::create_dir_all(&self.out).and_then(|()| std::fs::write(file, text));
+            let written = std::fs::create_dir_all(&self.out)
+                .and_then(|()| std::fs::write(file, case.to_toml_for(file)));
             written.map_err(|error| write_error(file, &error))?;
         }
         Ok(run)
@@ -107,7 +112,8 @@ impl Arguments {
 
 /// Runs all topologies, prints the summary, and returns whether all passed. Progress goes to standard error.
 pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
-    let template = Template::new(args.file.as_deref(), args.nodes, args.seed)?;
+    let cluster = args.cluster.as_deref().map(ClusterFile::read).transpose()?;
+    let template = Template::new(args.file.as_deref(), cluster.as_ref(), args.nodes, args.seed)?;
     let topologies = args.topologies(template.case().nodes)?;
     can_write(args.html.as_deref())?;
     if args.out.exists() && !args.out.is_dir() {

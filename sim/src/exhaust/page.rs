@@ -2,6 +2,8 @@
 
 use std::f64::consts::TAU;
 
+use checkers::wording::counted;
+
 use super::summary::{Course, Run, Summary};
 use super::topology::{LEADER, Topology};
 use crate::tools::html::escaped;
@@ -19,12 +21,15 @@ const LEGEND: &str = r#"<p class="legend">
 <span><svg viewBox="0 0 30 24"><path class="cut" d="M0 12H30"/></svg>cut link</span>
 <span><svg viewBox="0 0 30 24"><circle class="node leader" cx="15" cy="12" r="9"/></svg>last elected leader</span>
 <span><svg viewBox="0 0 30 24"><circle class="node faulty" cx="15" cy="12" r="9"/></svg>faulty node</span>
-<span>(✓) without a promise</span></p>"#;
+<span>(✓) without a promise</span></p>
+<p class="legend">A name lists what is broken, and an arrow shows what still works: <b>cut12</b> blocks both directions between nodes 1 and 2,
+while <b>oneway12</b> blocks only messages from 1 to 2, and so leaves an arrow from 2 to 1.</p>"#;
 
 const ARROW: &str = r#"<svg class="defs"><marker id="arrow" viewBox="0 0 6 6" refX="5" refY="3" markerWidth="5" markerHeight="5" orient="auto"><path d="M0 0L6 3L0 6z"/></marker></svg>"#;
 
 pub(super) fn render(summary: &Summary<'_>) -> String {
     let title = escaped(&summary.title());
+    let (heading, worst) = summary.worst();
     let rows = summary.table().into_iter();
     let rows = rows.map(|(label, [writes, certificates])| {
         format!("<tr><th>{label}</th><td>{writes}</td><td>{certificates}</td></tr>")
@@ -53,6 +58,11 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
             "<table><tr><td></td><th>writes</th><th>certificates</th></tr>{}</table>",
             String::from_iter(rows)
         ),
+        format!(
+            "<div class=\"results\">{}{}</div>",
+            section("Agreement", &summary.agreement()),
+            section(heading, &worst.lines())
+        ),
         format!("<ul>{}</ul>\n{LEGEND}", String::from_iter(failures)),
         format!(
             "<div class=\"cards\">\n{}</div>",
@@ -61,6 +71,17 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
         "</body>\n</html>\n".to_owned(),
     ]
     .join("\n")
+}
+
+fn section(heading: &str, lines: &[String]) -> String {
+    if lines.is_empty() {
+        return String::new();
+    }
+    let items = lines.iter().map(|line| format!("<li>{}</li>", escaped(line)));
+    format!(
+        "<section><h2>{heading}</h2><ul>{}</ul></section>",
+        String::from_iter(items)
+    )
 }
 
 fn card(run: &Run) -> String {
@@ -80,6 +101,18 @@ fn card(run: &Run) -> String {
         Some(courses) => String::from_iter(["writes", "certificates"].into_iter().zip(courses).map(line)),
         None => "<div class=\"open\">? not checked</div>".to_owned(),
     };
+    let (mark, agreement) = match run.nodes_agree {
+        Some(true) => (
+            "good",
+            format!("✓ agreed on {}", counted(run.seals_compared, "seal(s)")),
+        ),
+        Some(false) => ("bad", "✗ the nodes disagree".to_owned()),
+        None => ("open", "? agreement not checked".to_owned()),
+    };
+    let results = format!(
+        "{results}<div class=\"{mark}\">{agreement}</div><div class=\"open\">{} Wh delivered meanwhile</div>",
+        run.delivered_wh
+    );
     let (class, failure) = match &run.failure {
         Some((why, _)) => (
             " class=\"failed\"",

@@ -6,6 +6,7 @@ use std::path::Path;
 use checkers::consensus::situation::certificates_ms;
 
 use super::topology::{LEADER, NodeFault, Topology};
+use crate::case::timing::{ClusterFile, limits_percent};
 use crate::case::{Expect, RunSpec};
 use crate::community;
 use crate::faults::Fault;
@@ -31,11 +32,18 @@ pub(super) struct Template {
     pub(super) is_users: bool,
     /// Whether that file has faults or expectations, which were dropped.
     pub(super) has_dropped: bool,
+    /// Says what was taken from a cluster file.
+    pub(super) cluster_note: Option<String>,
 }
 
 impl Template {
-    /// Reads the user's scenario, if there is one. `nodes` and `seed` replace its own.
-    pub(super) fn new(file: Option<&Path>, nodes: Option<u64>, seed: Option<u64>) -> io::Result<Template> {
+    /// Reads the user's scenario, if there is one. The other arguments replace its own settings.
+    pub(super) fn new(
+        file: Option<&Path>,
+        cluster: Option<&ClusterFile>,
+        nodes: Option<u64>,
+        seed: Option<u64>,
+    ) -> io::Result<Template> {
         let invalid = |what: String| {
             let file = file.unwrap_or(Path::new("")).display();
             io::Error::new(io::ErrorKind::InvalidInput, format!("{file}: {what}"))
@@ -49,7 +57,17 @@ impl Template {
             None => RunSpec::parse("the built-in scenario", PROBES_ONLY),
         };
         let given = given.map_err(io::Error::other)?;
-        let nodes = nodes.unwrap_or(given.nodes);
+        let cluster_note = cluster.map(|cluster| cluster.note(nodes.is_none()));
+        let nodes = match (nodes, cluster.map(|cluster| cluster.nodes)) {
+            (Some(nodes), _) | (None, Some(nodes @ 3..=5)) => nodes,
+            (None, Some(nodes)) => {
+                let what = format!(
+                    "--cluster: the file's number of nodes is {nodes}; expected 3 to 5, or the option --nodes"
+                );
+                return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
+            }
+            (None, None) => given.nodes,
+        };
         if !(3..=5).contains(&nodes) {
             return Err(invalid(format!(
                 "`nodes` is {nodes}; expected 3 to 5, or the option --nodes"
@@ -71,6 +89,7 @@ impl Template {
             mix: given.mix,
             mute: given.mute.clone(),
             rules: given.rules,
+            timing: cluster.map(|cluster| cluster.timing).or(given.timing),
             programs: given.programs.clone(),
             ..RunSpec::default()
         };
@@ -82,6 +101,7 @@ impl Template {
         Ok(Template {
             has_dropped: has_faults || !given.expect.is_empty(),
             is_users: file.is_some(),
+            cluster_note,
             case,
         })
     }
@@ -96,7 +116,11 @@ impl Template {
             0 => START_MS,
             _ => START_WITH_WEEK_MS,
         };
-        let settled_ms = certificates_ms(self.case.nodes as usize) + MARGIN_MS;
+        // The first election must be over before the transfer, which comes half-way.
+        let start_ms = start_ms + 2 * self.case.grace_ms();
+        let settled_ms = certificates_ms(self.case.nodes as usize) * limits_percent(self.case.grace_ms())
+            / 100
+            + MARGIN_MS;
         let own_ms = if self.is_users { self.case.duration_ms } else { 0 };
         (start_ms, start_ms + settled_ms.max(own_ms))
     }
@@ -147,7 +171,7 @@ mod tests {
             "/programs/retry/scenario.toml"
         ));
         for file in [None, Some(with_program)] {
-            let template = Template::new(file, Some(3), None).expect("a valid scenario");
+            let template = Template::new(file, None, Some(3), None).expect("a valid scenario");
             assert_eq!(template.has_dropped, file.is_some());
             for topology in Topology::all(3, true) {
                 let case = template.scenario(&topology);

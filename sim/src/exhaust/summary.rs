@@ -10,8 +10,10 @@ use serde_json::{Value, json};
 use super::scenario::Template;
 use super::topology::Topology;
 use crate::faults::duration::duration;
+use crate::support::availability::{Availability, Worst};
 use crate::support::child::CaseOutcome;
 use crate::support::program;
+use crate::tools::findings::DELIVERIES_COMPARED;
 
 /// What became of writes or of certificates in one topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +57,13 @@ pub(super) struct Run {
     pub(super) topology: Topology,
     /// What the checkers saw while it was held. `None` if the run ended early.
     pub(super) period: Option<Period>,
+    /// `None` if that was not checked.
+    pub(super) nodes_agree: Option<bool>,
+    pub(super) seals_compared: u64,
+    deliveries_compared: u64,
+    /// What the PPAs delivered while the topology was held.
+    pub(super) delivered_wh: i64,
+    availability: Availability,
     /// Why the run failed, and the file that repeats it.
     pub(super) failure: Option<(String, PathBuf)>,
 }
@@ -65,16 +74,17 @@ impl Run {
         let (start_ms, end_ms) = template.held_ms();
         let mut periods = outcome.lasting.into_iter();
         let period = periods.find(|period| period.from_ms < end_ms && period.until_ms > start_ms);
+        let compared = outcome.agreement.unwrap_or_default();
+        let from_ms = period.as_ref().map(|period| period.from_ms);
+        let held = compared.lasting.iter().find(|held| Some(held.from_ms) == from_ms);
+        let delivered_wh = held.map_or(0, |held| held.delivered_wh);
         let violation = outcome.outcome.violations.first();
         let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
-        // A user's clients needn't write or seal, but the probes do.
+        // A user's clients needn't write, trade or seal, but the probes do.
         let unchecked = match &period {
             _ if template.is_users => None,
             None => Some("the cluster kept changing, so the promises were not checked"),
-            Some(period) => [period.writes, period.certificates]
-                .map(Course::of)
-                .contains(&Course::NotShown)
-                .then_some("the probes saw no progress where it is promised"),
+            Some(period) => lack_of_evidence(period, delivered_wh, outcome.nodes_agree),
         };
         let failure = violation
             .or(outcome.unmet.into_iter().next())
@@ -82,6 +92,11 @@ impl Run {
         Run {
             topology,
             period,
+            nodes_agree: outcome.nodes_agree,
+            seals_compared: compared.seals_compared,
+            deliveries_compared: compared.deliveries_compared,
+            delivered_wh,
+            availability: outcome.availability,
             failure: failure.map(|why| (why, file)),
         }
     }
@@ -104,7 +119,24 @@ impl Run {
             "leaders": period.map(|period| &period.leaders),
             "writes": period.map(|period| period.writes),
             "certificates": period.map(|period| period.certificates),
+            "nodes_agree": self.nodes_agree,
+            "seals_compared": self.seals_compared,
+            "deliveries_compared": self.deliveries_compared,
+            "delivered_wh": self.delivered_wh,
+            "availability": self.availability,
         })
+    }
+}
+
+/// Says what the probes should have shown in a topology, but didn't.
+fn lack_of_evidence(period: &Period, delivered_wh: i64, nodes_agree: Option<bool>) -> Option<&'static str> {
+    let courses = [period.writes, period.certificates].map(Course::of);
+    if courses.contains(&Course::NotShown) {
+        Some("the probes saw no progress where it is promised")
+    } else if period.writes.promised && delivered_wh <= 0 {
+        Some("no PPA delivered energy, although writes are promised")
+    } else {
+        nodes_agree.is_none().then_some("agreement not checked")
     }
 }
 
@@ -159,6 +191,9 @@ impl Summary<'_> {
             let kinds = kinds.map(|(count, kind)| format!("{count} {kind}"));
             notes.push(format!("There were {}.", checkers::wording::list(kinds)));
         }
+        notes.extend(self.template.cluster_note.clone());
+        notes.extend(case.timing_notes());
+        notes.extend(case.rules_note());
         if case.has_programs() {
             notes.push(
                 "The nodes were taken as interchangeable. A program that treats them differently may fail under another numbering."
@@ -182,9 +217,78 @@ impl Summary<'_> {
         rows
     }
 
+    /// Whether the nodes agree in every topology. `None` if they disagree in none, but some topology didn't check it.
+    fn nodes_agree(&self) -> Option<bool> {
+        match self.count(|run| run.nodes_agree == Some(false)) {
+            0 => (self.count(|run| run.nodes_agree.is_none()) == 0).then_some(true),
+            _ => Some(false),
+        }
+    }
+
+    fn count(&self, has: impl Fn(&Run) -> bool) -> u64 {
+        self.runs.iter().filter(|run| has(run)).count() as u64
+    }
+
+    /// The numbers of seals and of deliveries that were compared.
+    fn compared(&self) -> (u64, u64) {
+        let sum = |of: fn(&Run) -> u64| self.runs.iter().map(of).sum();
+        (sum(|run| run.seals_compared), sum(|run| run.deliveries_compared))
+    }
+
+    /// Lines that say what was traded and compared, and whether the nodes agree.
+    pub(super) fn agreement(&self) -> Vec<String> {
+        let of_all = |count: u64| format!("{count} of {}", counted(self.runs.len() as u64, "topolog(ies)"));
+        let (seals, deliveries) = self.compared();
+        let trading = of_all(self.count(|run| run.delivered_wh > 0));
+        let mut lines = vec![
+            format!("PPAs delivered energy while the faults lasted in {trading}"),
+            counted(seals, "seal(s) compared between nodes"),
+            counted(deliveries, DELIVERIES_COMPARED),
+        ];
+        for (agree, what) in [
+            (Some(true), "the nodes agree"),
+            (Some(false), "the nodes DISAGREE"),
+            (None, "agreement not checked"),
+        ] {
+            let count = self.count(|run| run.nodes_agree == agree);
+            lines.extend((count > 0).then(|| format!("{what} in {}", of_all(count))));
+        }
+        lines
+    }
+
+    /// A heading, and the longest waits. Where nothing is promised, a wait may last as long as the topology, so those topologies count
+    /// only if there are no others.
+    pub(super) fn worst(&self) -> (&'static str, Worst) {
+        let promised = |run: &Run| {
+            let period = run.period.as_ref();
+            period.map_or((false, false), |period| {
+                (period.writes.promised, period.certificates.promised)
+            })
+        };
+        let has_promises = self.count(|run| promised(run) != (false, false)) > 0;
+        let mut worst = Worst::default();
+        for run in &self.runs {
+            let (writes, certificates) = if has_promises { promised(run) } else { (true, true) };
+            let mut waits = run.availability.clone();
+            waits.longest_outage.take_if(|_| !writes);
+            waits.longest_certificate_wait.take_if(|_| !certificates);
+            worst.add(&run.topology.name(), &waits);
+        }
+        match has_promises {
+            true => ("Worst availability where progress is promised", worst),
+            false => ("Worst availability", worst),
+        }
+    }
+
     pub(super) fn verdict(&self) -> String {
         let all = counted(self.runs.len() as u64, "topolog(ies)");
         match self.failures().count() {
+            0 if self.nodes_agree().is_none() => {
+                format!(
+                    "PASSED: no guarantee violated in {all}; agreement not checked in {}",
+                    self.count(|run| run.nodes_agree.is_none())
+                )
+            }
             0 => format!("PASSED: no guarantee violated in {all}"),
             failed => format!("FAILED: {failed} of {all}"),
         }
@@ -195,8 +299,13 @@ impl Summary<'_> {
             let rows = self.table().into_iter();
             Value::from_iter(rows.map(|(label, counts)| (label, counts[column])))
         };
+        let (seals, deliveries) = self.compared();
         json!({
             "ok": self.is_ok(),
+            "nodes_agree": self.nodes_agree(),
+            "seals_compared": seals,
+            "deliveries_compared": deliveries,
+            "worst": self.worst().1,
             "verdict": self.verdict(),
             "nodes": self.template.case().nodes,
             "seed": self.template.case().seed,
@@ -217,7 +326,11 @@ impl fmt::Display for Summary<'_> {
         for (label, [writes, certificates]) in self.table() {
             writeln!(f, "  {label:26}{writes:>8}{certificates:>14}")?;
         }
-        writeln!(f)?;
+        writeln!(f, "\nAgreement\n  {}\n", self.agreement().join("\n  "))?;
+        let (heading, worst) = self.worst();
+        if worst != Worst::default() {
+            writeln!(f, "{heading}\n  {}\n", worst.lines().join("\n  "))?;
+        }
         for (topology, why, _) in self.failures().take(MAX_FAILURES) {
             writeln!(f, "  ✗ {}: {why}", topology.name())?;
         }
@@ -230,5 +343,34 @@ impl fmt::Display for Summary<'_> {
             )?;
         }
         f.write_str(&self.verdict())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn probes_must_deliver_wherever_writes_are_promised_and_always_show_agreement() {
+        let lack = |promised, delivered_wh, nodes_agree| {
+            let writes = Progress {
+                promised,
+                went_on: promised,
+            };
+            lack_of_evidence(
+                &Period {
+                    writes,
+                    ..Period::default()
+                },
+                delivered_wh,
+                nodes_agree,
+            )
+        };
+        assert_eq!(
+            [lack(true, 1, Some(true)), lack(false, 0, Some(true))],
+            [None, None]
+        );
+        assert!(lack(true, 0, Some(true)).is_some_and(|why| why.starts_with("no PPA delivered")));
+        assert_eq!(lack(false, 0, None), Some("agreement not checked"));
     }
 }

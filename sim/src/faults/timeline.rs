@@ -142,6 +142,17 @@ pub enum Role {
     Seeks,
 }
 
+impl Role {
+    /// The role of a node that takes `leader` for the leader.
+    pub(crate) fn of(node: u64, leader: Option<u64>) -> Role {
+        match leader {
+            Some(leader) if leader == node => Role::Leads,
+            Some(_) => Role::Follows,
+            None => Role::Seeks,
+        }
+    }
+}
+
 /// A client request and its result. The event's time is that of the result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {

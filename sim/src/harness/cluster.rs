@@ -291,7 +291,8 @@ impl ClusterSetup {
              [timing]\nrequest_ms = {request_ms}\n\
              [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
         );
-        let cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
+        let mut cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
+        cluster.timing = case.timing.map_or(cluster.timing, |own| own.0);
         let mut genesis = Genesis {
             salt: [7; 32],
             created: Timestamp::new(EPOCH_MS).unwrap_or_default(),
@@ -358,7 +359,7 @@ impl ClusterSetup {
 
 /// The values last recorded in the timeline for a node.
 #[derive(Default)]
-struct LastRecorded {
+pub(super) struct LastRecorded {
     role: Option<(Role, u64)>,
     certified: Option<(u64, u64)>,
     alarms: usize,
@@ -366,13 +367,11 @@ struct LastRecorded {
 
 impl LastRecorded {
     /// Records changes of role, certified block and alarms in the timeline.
-    fn record_changes(&mut self, id: u64, status: &NodeStatus, certified: Option<(u64, u64)>) {
-        let role = match status.leader {
+    pub(super) fn record_changes(&mut self, id: u64, status: &NodeStatus, certified: Option<(u64, u64)>) {
+        let role = match Role::of(id, status.leader) {
             // A removed leader never hears of its successor.
-            Some(leader) if leader == id && !status.voters.contains(&id) => Role::Seeks,
-            Some(leader) if leader == id => Role::Leads,
-            Some(_) => Role::Follows,
-            None => Role::Seeks,
+            Role::Leads if !status.voters.contains(&id) => Role::Seeks,
+            role => role,
         };
         if self.role.replace((role, status.term)) != Some((role, status.term)) {
             timeline::note(EventKind::Role {

@@ -24,6 +24,7 @@ use crate::case::{Case, RunSpec};
 use crate::env::host::{Machine, Program, ip};
 use crate::env::world::{Setup, World};
 use crate::faults::Plan;
+use crate::faults::timeline;
 use crate::support::rng::Rng;
 use crate::support::trace;
 
@@ -239,8 +240,13 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
 
 async fn publish_status(replica: Replica, id: u64, oracle: Shared) {
     let mut status = replica.watch_status();
+    let mut recorded = None;
     loop {
         let now = status.borrow_and_update().clone();
+        let (role, term) = (timeline::Role::of(id, now.leader), now.term);
+        if recorded.replace((role, term)) != Some((role, term)) {
+            timeline::note(timeline::EventKind::Role { role, term });
+        }
         oracle.lock().status.insert(id, now);
         if status.changed().await.is_err() {
             return;

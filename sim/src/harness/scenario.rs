@@ -5,14 +5,17 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use checkers::Violation;
 use checkers::history::History;
 use checkers::history::services::Services;
 use parking_lot::Mutex;
+use server::base::config::Timing;
 
 use crate::case::report::Report;
 use crate::case::run_report::RunReport;
+use crate::case::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
 use crate::case::{Case, RunSpec};
 use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
@@ -54,9 +57,6 @@ const SERVICES_MS: u64 = 180_000;
 
 /// Virtual time for which a run with a planted bug continues after the first violation.
 const AFTER_VIOLATION_MS: u64 = 15_000;
-
-/// Extra time for an election under wide-area timing.
-const WIDE_AREA_GRACE_MS: u64 = 10_000;
 
 /// How often the run looks whether the final checks can stop waiting.
 const REST_INTERVAL_MS: u64 = 200;
@@ -134,9 +134,7 @@ impl<'a> Run<'a> {
             Arc::clone(&view),
             Arc::clone(&roster),
         );
-        if case.is_wide_area() {
-            observer.grace_ms = WIDE_AREA_GRACE_MS;
-        }
+        (observer.grace_ms, observer.timing) = (case.grace_ms(), case.timing);
         observer.dishonest = corrupt.keys().copied().collect();
         for node in false_signers {
             if case.is_forger(node) {
@@ -161,7 +159,10 @@ impl<'a> Run<'a> {
         let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
         let setup_for_keys = setup.clone();
         let rest = Rest::default();
-        let settings = workload::ClusterSettings { rules: case.rules };
+        let settings = workload::ClusterSettings {
+            rules: case.rules,
+            extra_patience: Duration::from_millis(2 * case.grace_ms().saturating_sub(WIDE_AREA_GRACE_MS)),
+        };
         let world = World::new(Setup {
             seed,
             nodes,
@@ -296,10 +297,14 @@ impl<'a> Run<'a> {
         self.world.miss_armed();
         let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
         result.add_programs(self.programs.finish(self.world.now_ms()));
+        result.deliveries = std::mem::take(&mut self.observer.deliveries);
         let report = &mut result.report;
         report.add_lasting(self.observer.lasting_periods());
         self.dishonest.add_to(report);
         report.count("rules", self.view.lock().rules());
+        if let lines @ 1.. = self.case.lines_beyond_timing() {
+            report.count(BEYOND_TIMING, lines);
+        }
         for service in self.case.mix.services().filter(|_| !self.case.parties) {
             report.checked(service, 0, "response(s)");
         }
@@ -430,6 +435,7 @@ fn workload_options(
 fn time_limit_ms(options: &workload::Options, final_faults: &FinalPhaseFaults, grace_ms: u64) -> u64 {
     FINAL_CHECKS_MS
         + 6 * grace_ms
+        + 3 * options.request_ms.saturating_sub(Timing::default().request_ms)
         + u64::from(options.idle) * IDLE_MS
         + u64::from(final_faults.keeps_a_node_down()) * NODE_DOWN_MS
         + u64::from(options.whole) * POWER_LOSS_MS

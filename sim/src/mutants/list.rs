@@ -134,6 +134,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(6, "due-asset-omitted", &["alarm"], "sealing an epoch skips every third asset, which is neither sealed nor held"),
     mutant(6, "alarmed-by-one", &["alarm"], "a node raises the alarm as soon as one peer signs a different block"),
     mutant(7, "both-versions-deliver", &["oracle"], "a backdated version of a contract delivers without reversing the one that it replaces"),
+    mutant(7, "ppas-in-another-order", &["agreement"], "one node serves a seller's PPAs in reverse merit order"),
     mutant(7, "value-truncated", &["oracle"], "a delivery's value is truncated to whole millionths instead of rounded"),
     mutant(7, "remainders-ignored", &["oracle"], "a pool's leftover watt-hours are handed out in turn, not to the largest remainders"),
     mutant(4, "bill-of-first-seals", &["bills"], "a bill has the first version of each seal instead of the newest"),

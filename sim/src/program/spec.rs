@@ -1,7 +1,7 @@
 //! A scenario's `[[program]]` tables: parsing, validation and writing them back.
 
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use serde::Deserialize;
 
@@ -147,6 +147,23 @@ fn read_limit(field: &str, text: Option<&DurationText>, default_ms: u64) -> Resu
     ms.ok_or_else(|| format!("`{field}` is `{text}`; expected a time from `1ms` to `24h`"))
 }
 
+/// The way from one existing folder to another. There is none if they share only the root, since they wouldn't be moved together.
+fn relative_path(from: &Path, to: &Path) -> Option<PathBuf> {
+    // Symbolic links are resolved, because `..` leaves the folder that a link points to.
+    let (from, to) = (from.canonicalize().ok()?, to.canonicalize().ok()?);
+    let mut ancestors = from.ancestors().enumerate();
+    let (steps_up, shared) = ancestors.find(|(_, ancestor)| to.starts_with(ancestor))?;
+    if steps_up > 0 && shared.parent().is_none() {
+        return None;
+    }
+    let down = to.strip_prefix(shared).ok()?.components();
+    Some(
+        std::iter::repeat_n(Component::ParentDir, steps_up)
+            .chain(down)
+            .collect(),
+    )
+}
+
 fn shell_words(words: &[String]) -> String {
     Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
 }
@@ -162,23 +179,56 @@ impl ProgramSpec {
         shell_words(&self.command)
     }
 
-    /// Returns the program's table. It names the directory, so it works in a file anywhere on this machine.
-    pub(crate) fn to_toml(&self) -> String {
+    /// Returns the program's table for a file in `folder`, which can then be moved together with the program. Without a folder, the
+    /// table works in a file anywhere on this machine.
+    pub(crate) fn to_toml(&self, folder: Option<&Path>) -> String {
+        let relative = folder.and_then(|folder| relative_path(folder, &self.directory));
+        let directory = relative.as_ref().unwrap_or(&self.directory);
         let mut text = format!(
-            "[[program]]\nname = {}\ncommand = {}\ndirectory = {}\ntimeout = \"{}\"\npatience = \"{}\"",
+            "[[program]]\nname = {}\ncommand = {}\ntimeout = \"{}\"\npatience = \"{}\"",
             toml::Value::from(self.name.as_str()),
             toml::Value::from(self.command.clone()),
-            toml::Value::from(self.directory.display().to_string()),
             duration(self.timeout_ms),
             duration(self.patience_ms)
         );
+        // Writing to a string can't fail.
+        if !directory.as_os_str().is_empty() {
+            let _ = write!(
+                text,
+                "\ndirectory = {}",
+                toml::Value::from(directory.display().to_string())
+            );
+        }
         if let Some(site) = self.site {
-            // Writing to a string can't fail.
             let _ = write!(text, "\nsite = {site}");
         }
         if let Some(start_ms) = self.start_ms {
             let _ = write!(text, "\nstart = \"{}\"", duration(start_ms));
         }
         text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relative_path_leads_from_any_folder_to_any_other() {
+        let root = tempfile::tempdir().unwrap();
+        let folders = ["", "a", "a/b", "ab", "link"].map(|name| root.path().join(name));
+        folders[..4]
+            .iter()
+            .for_each(|folder| std::fs::create_dir_all(folder).unwrap());
+        std::os::unix::fs::symlink(&folders[2], &folders[4]).unwrap();
+        for from in &folders {
+            for to in &folders {
+                let way = relative_path(from, to).unwrap();
+                assert!(way.is_relative());
+                assert_eq!(from.join(way).canonicalize().unwrap(), to.canonicalize().unwrap());
+            }
+        }
+        assert_eq!(relative_path(&folders[1], &folders[1]), Some(PathBuf::new()));
+        assert_eq!(relative_path(&folders[1], Path::new("/dev")), None);
     }
 }

@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use checkers::consensus::lasting::Period;
 use parking_lot::Mutex;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
+use crate::support::availability::Availability;
 use crate::support::program_report::OutputLine;
 use crate::support::watchdog;
 
@@ -73,7 +74,7 @@ pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Out
 }
 
 /// What `replay` reports.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 pub(crate) struct CaseOutcome {
     #[serde(flatten)]
     pub(crate) outcome: Outcome,
@@ -92,6 +93,26 @@ pub(crate) struct CaseOutcome {
     pub(crate) programs: Vec<ProgramOutcome>,
     #[serde(default)]
     pub(crate) lasting: Vec<Period>,
+    #[serde(default)]
+    pub(crate) availability: Availability,
+    pub(crate) nodes_agree: Option<bool>,
+    pub(crate) agreement: Option<Compared>,
+}
+
+/// What a run compared.
+#[derive(Default, Deserialize)]
+pub(crate) struct Compared {
+    pub(crate) seals_compared: u64,
+    pub(crate) deliveries_compared: u64,
+    pub(crate) lasting: Vec<LastingDeliveries>,
+}
+
+/// What the PPAs delivered while the nodes and their links stayed as they were.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct LastingDeliveries {
+    /// The start of the [`Period`].
+    pub(crate) from_ms: u64,
+    pub(crate) delivered_wh: i64,
 }
 
 impl CaseOutcome {
@@ -190,12 +211,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     };
     Ok(CaseOutcome {
         outcome,
-        unmet: Vec::new(),
-        inconclusive: Vec::new(),
-        costs: None,
-        expectations: Vec::new(),
-        programs: Vec::new(),
-        lasting: Vec::new(),
+        ..CaseOutcome::default()
     })
 }
 

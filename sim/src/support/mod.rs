@@ -1,5 +1,6 @@
 //! Seeded randomness, traces and child processes.
 
+pub(crate) mod availability;
 pub(crate) mod cargo;
 pub mod child;
 pub(crate) mod history_file;
@@ -8,4 +9,5 @@ pub mod program;
 pub(crate) mod program_report;
 pub mod rng;
 pub mod trace;
+pub(crate) mod warnings;
 pub mod watchdog;

@@ -95,6 +95,10 @@ pub fn end() -> Option<Summary> {
 
 /// Sets the time and origin of subsequent events.
 pub fn enter(now_ms: u64, who: Origin) {
+    planted::enter(match who {
+        Origin::Node(node) => Some(node),
+        _ => None,
+    });
     CURRENT.with(|current| {
         if let Some(trace) = &mut *current.borrow_mut()
             && (trace.now_ms, trace.who) != (now_ms, who)

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::case::report::PROMISE_COUNTERS;
 use crate::faults::syntax;
+use crate::support::availability::Worst;
 use crate::support::child::{self, Outcome};
 use crate::support::program;
 use crate::support::watchdog;
@@ -106,6 +107,7 @@ pub struct Exploration {
     pub states: BTreeMap<String, u64>,
     /// Faults and states that no seed reached. They only fail an exploration of at least 200 seeds.
     pub unreached: Vec<String>,
+    worst: Worst,
     /// Whether these were disaster runs, which draw few kinds of faults and can't be shrunk.
     #[serde(skip)]
     disasters: bool,
@@ -181,6 +183,10 @@ impl fmt::Display for Exploration {
             };
             writeln!(f, "  {heading}: {}", self.unreached.join(", "))?;
         }
+        self.worst
+            .lines()
+            .iter()
+            .try_for_each(|line| writeln!(f, "{line}"))?;
         for failed in &self.failed {
             writeln!(f, "{failed}")?;
         }
@@ -238,9 +244,10 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
                 nodes.unwrap_or_default()
             );
             let run: Vec<_> = run.split(' ').map(Into::into).collect();
-            let outcome = child::run(&executable, &run, limit)?;
+            let run = child::run_case(&executable, &run, limit)?;
             let mut exploration = exploration.lock();
-            exploration.add(seed, outcome);
+            exploration.worst.add(&format!("seed {seed}"), &run.availability);
+            exploration.add(seed, run.outcome);
             // Print a failure at once, so that it can be investigated while the other seeds run.
             if let Some(failed) = exploration.failed.last().filter(|failed| failed.seed == seed) {
                 eprintln!("\r{failed}");

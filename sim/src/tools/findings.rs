@@ -1,4 +1,4 @@
-//! Renders an [`Assessment`] as text: the nodes' agreement, violations, expectations, guarantees, and last the verdict.
+//! Renders an [`Assessment`] as text: the nodes' agreement, availability, violations, expectations, guarantees, and last the verdict.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +9,10 @@ use crate::case::agreement::{Agreement, AroundFault, Blocks, Newest};
 use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
 use crate::case::verdict::Verdict;
+
+/// Follows the number of deliveries that were compared.
+pub(crate) const DELIVERIES_COMPARED: &str =
+    "deliver(ies) compared with the oracle, an independent implementation of the rules";
 
 /// How the guarantees are shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,16 +35,17 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
     let left_out = assessment.guarantees.evidence.left_out();
     let expectations = &assessment.expectations;
     let lists_faults = detail != Detail::Brief;
-    let agreement = assessment.agreement.iter().flat_map(|all| match lists_faults {
-        true => agreement(all),
-        false => vec![seal_totals(all)],
-    });
-    let sections: [(&str, Vec<String>); 6] = [
+    let tables = assessment.agreement.iter().filter(|_| lists_faults);
+    let mut agreement = agreement_summary(assessment);
+    agreement.extend(tables.flat_map(agreement_tables));
+    let sections = [
         (
             "Nodes left out",
             left_out.map(|(node, why)| format!("n{node}: {why}")).collect(),
         ),
-        ("Agreement", agreement.collect()),
+        (TRADES, trades(assessment)),
+        ("Agreement", agreement),
+        (AVAILABILITY, assessment.availability.lines()),
         (
             "Faults that never struck",
             assessment
@@ -82,7 +87,9 @@ fn rules(assessment: &Assessment) -> String {
     match assessment.report.counts.get("rules") {
         None | Some(0) => String::new(),
         Some(rules) if *rules == u64::from(NEWEST) => format!("The cluster ran under rules {rules}.\n\n"),
-        Some(rules) => format!("The cluster ran under rules {rules}; a new one has `rules = {NEWEST}`.\n\n"),
+        Some(rules) => format!(
+            "The cluster ran under rules {rules}. To test the newest, write `rules = {NEWEST}` at the top of a scenario.\n\n"
+        ),
     }
 }
 
@@ -153,8 +160,22 @@ pub(super) fn event(line: &Line) -> String {
     )
 }
 
-fn agreement(agreement: &Agreement) -> Vec<String> {
-    let mut lines = vec![seal_totals(agreement)];
+/// The heading of the availability.
+pub(super) const AVAILABILITY: &str = "Availability in virtual time, without the final checks";
+/// The heading of [`trades`].
+pub(super) const TRADES: &str = "PPAs, in merit order";
+
+/// What each PPA delivered, if there are only a few.
+pub(super) fn trades(assessment: &Assessment) -> Vec<String> {
+    let ppas = assessment.agreement.iter().flat_map(|agreement| &agreement.ppas);
+    Vec::from_iter(ppas.map(|ppa| {
+        let (id, seller, buyer) = (&ppa.id, &ppa.seller, &ppa.buyer);
+        format!("{id}: {seller} delivered {} Wh to {buyer}", ppa.delivered_wh).replace(char::is_control, " ")
+    }))
+}
+
+fn agreement_tables(agreement: &Agreement) -> Vec<String> {
+    let mut lines = Vec::from_iter(table_legend(agreement).map(str::to_owned));
     for fault in &agreement.faults {
         lines.push(fault_heading(fault));
         lines.extend(aligned(&fault_table(fault)));
@@ -165,12 +186,39 @@ fn agreement(agreement: &Agreement) -> Vec<String> {
     lines
 }
 
-/// How many seals were made and compared.
-pub(super) fn seal_totals(agreement: &Agreement) -> String {
-    let made = counted(agreement.seals_made, "seal(s)");
-    format!(
-        "{made} made, {} of them compared between nodes",
-        agreement.seals_compared
+/// What was compared, and whether the nodes agree.
+pub(super) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(agreement) = &assessment.agreement {
+        let (made, compared) = (counted(agreement.seals_made, "seal(s)"), agreement.seals_compared);
+        lines.push(format!("{made} made, {compared} of them compared between nodes"));
+        if agreement.deliveries_compared > 0 {
+            lines.push(counted(agreement.deliveries_compared, DELIVERIES_COMPARED));
+        }
+    }
+    let evidence = &assessment.guarantees.evidence;
+    let which = match &evidence.left_out_of("agreement")[..] {
+        [] => "the nodes".to_owned(),
+        left_out => format!("apart from {}, the nodes", wording::nodes(left_out)),
+    };
+    lines.extend(match assessment.nodes_agree() {
+        _ if !assessment.has_ledger() => None,
+        Some(true) => Some(format!(
+            "{which} agree: each computed the seals itself, and got the same digests"
+        )),
+        Some(false) => Some(format!("{which} DISAGREE")),
+        None if evidence.seals_compared > 0 => Some("agreement not checked: the run ended early".to_owned()),
+        None => Some("agreement not checked: no seal was compared between nodes".to_owned()),
+    });
+    lines
+}
+
+/// Explains the cells of the tables, if they have deliveries.
+pub(super) fn table_legend(agreement: &Agreement) -> Option<&'static str> {
+    let mut nodes = agreement.at_end.values();
+    let has_deliveries = nodes.any(|newest| newest.delivered_wh.is_some());
+    has_deliveries.then_some(
+        "a cell has the number and digest of a node's newest block, and what its sealed PPAs had delivered",
     )
 }
 
@@ -237,7 +285,8 @@ fn cell(newest: Option<&Newest>) -> String {
     };
     let block = newest.block.zip(newest.digest.as_deref());
     let block = block.map_or("no block".to_owned(), |(index, digest)| {
-        format!("{index} {}", short(digest))
+        let delivered = newest.delivered_wh.map(|wh| format!(", {wh} Wh"));
+        format!("{index} {}{}", short(digest), delivered.unwrap_or_default())
     });
     if newest.running {
         block

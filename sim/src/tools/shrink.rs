@@ -53,7 +53,8 @@ pub struct ShrinkArgs {
 impl ShrinkArgs {
     /// Returns the case to shrink, loaded from the file or generated from the seed.
     pub fn case(&self) -> io::Result<Case> {
-        self.spec().map(Case::of)
+        let file = self.file.clone().unwrap_or_default();
+        Case::of_file(&file.display().to_string(), self.spec()?).map_err(io::Error::other)
     }
 
     fn spec(&self) -> io::Result<RunSpec> {
@@ -76,6 +77,7 @@ impl ShrinkArgs {
 
     /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns `None` if the case doesn't fail.
     pub fn run(&self) -> io::Result<Option<(Case, PathBuf)>> {
+        self.case()?;
         Ok(self.shrink()?.map(|(case, out)| (Case::of(case), out)))
     }
 
@@ -108,7 +110,7 @@ impl ShrinkArgs {
         eprintln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let first = first.outcome;
-        case.expect = vec![goal.expectation()];
+        let original = std::mem::replace(&mut case.expect, vec![goal.expectation()]);
         let needs_faults = goal.needs_faults(&case, &draft, budget)?;
         // A candidate that takes much longer than the original has hung, which is a different failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
@@ -130,10 +132,9 @@ impl ShrinkArgs {
         };
         let operations = first.counts.get("operations").copied().unwrap_or(0);
         let mut minimized = minimize_case(case, at_ms, operations, &mut fails);
+        let expect = error.map_or_else(|| goal.regression_test(&minimized, &original, &draft, limit), Err);
         let _ = std::fs::remove_file(&draft);
-        if let Some(e) = error {
-            return Err(e);
-        }
+        minimized.expect = expect?;
         eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
 
         if stopped_early {
@@ -145,7 +146,7 @@ impl ShrinkArgs {
         if minimized.about.is_empty() {
             minimized.about = format!("Shrunk from {}, to {goal}.", minimized.title);
         }
-        std::fs::write(&out, minimized.to_toml())?;
+        std::fs::write(&out, minimized.to_toml_for(&out))?;
         Ok(Some((minimized, out)))
     }
 }
@@ -218,10 +219,36 @@ impl Goal {
         }
     }
 
+    /// The expectations with which the shrunk case fails now, and passes once the bug is mended. They never include the violation that
+    /// was preserved. Other violations that the `original` expected stay expected, if they still occur.
+    fn regression_test(
+        &self,
+        shrunk: &RunSpec,
+        original: &[Expect],
+        draft: &Path,
+        limit: Duration,
+    ) -> io::Result<Vec<Expect>> {
+        let own = self.expectation();
+        let mut expect = original.to_vec();
+        expect.retain(|other| other.broken().is_some() && *other != own);
+        if !expect.is_empty() {
+            let violations = run_candidate(shrunk, draft, limit)?.outcome.violations;
+            expect.retain(|other| {
+                violations
+                    .iter()
+                    .any(|found| other.broken() == Some(found.checker.as_str()))
+            });
+        }
+        expect.extend(own.broken().is_none().then_some(own));
+        Ok(expect)
+    }
+
     /// Returns the time at which the run showed this failure, if it did.
     fn failed_at(&self, case: &RunSpec, run: &CaseOutcome) -> Option<u64> {
         let violations = &run.outcome.violations;
         match self {
+            // A program that has come to fail in addition would still do so after the fix.
+            Goal::Violation(_) if run.programs.iter().any(|program| program.failure.is_some()) => None,
             Goal::Violation(checker) => {
                 Some(violations.iter().find(|found| found.checker == *checker)?.at_ms)
             }
@@ -366,6 +393,10 @@ impl Shrinker<'_> {
 
     /// Tries to end the run just after the failure, or else at a fraction of its duration.
     fn shorten(&mut self) {
+        // Once it is mended, a program needs its whole time.
+        if self.case.has_programs() {
+            return;
+        }
         let current = self.case.duration_ms;
         let mut ends = vec![current / 4, current / 2, current * 3 / 4];
         if self.at_ms < current {

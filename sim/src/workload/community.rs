@@ -4,8 +4,8 @@ use ledger::AssetId;
 use ledger::model::roster::{RosterId, roster_id};
 use serde_json::{Value, json};
 
-use super::FIRST_EPOCH;
 use super::week::Week;
+use super::{FIRST_EPOCH, probes};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The assets and the contracts between them.
@@ -90,6 +90,24 @@ impl Community {
             );
         }
         community
+    }
+
+    /// The community if probes are the only clients: their assets, and a meter without contracts for the final checks to write to.
+    /// Every delivery of the run is then one of the probes'.
+    pub(super) fn of_probes() -> Self {
+        const METER: &str = "street-light";
+        let assets = std::iter::once(METER).chain(probes::METERS.map(|(meter, _)| meter));
+        Community {
+            meters: vec![Member {
+                id: METER.to_owned(),
+                produces: false,
+            }],
+            assets: assets.clone().map(str::to_owned).collect(),
+            upserts: assets.map(|id| json!({"assetId": id, "type": "meter"})).collect(),
+            contracts: Vec::new(),
+            audited: Vec::new(),
+            week: None,
+        }
     }
 
     /// Adds the assets and contracts of the community week.

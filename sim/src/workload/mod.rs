@@ -61,8 +61,10 @@ const EPOCH_EVERY_MS: u64 = 2_000;
 const ROOT: &str = "eaf_generic_balancegroup";
 /// How many epochs back clients still report values.
 const LATE_EPOCHS: u64 = 3;
-/// The longest `timing.request_ms` of a simulated cluster (the default), plus a margin for messages in flight.
+/// The default `timing.request_ms`, plus a margin for messages in flight.
 const DRAIN_TIME: Duration = Duration::from_secs(12);
+/// That margin.
+const IN_FLIGHT_MS: u64 = 2_000;
 /// The time within which an interrupted transfer between nodes times out. Until then it prevents files from being deleted.
 const TRANSFER_TIMEOUT: Duration = Duration::from_millis(22_500);
 
@@ -126,12 +128,15 @@ impl Options {
 pub(crate) struct ClusterSettings {
     /// The rules that the genesis names.
     pub(crate) rules: Option<u32>,
+    /// How much longer than usual the final checks wait for a leader. The usual time suffices for `network = "wan"`.
+    pub(crate) extra_patience: Duration,
 }
 
 impl ClusterSettings {
     fn of(options: &Options) -> Self {
         ClusterSettings {
             rules: options.mix.split_rules().1,
+            extra_patience: Duration::ZERO,
         }
     }
 }
@@ -228,7 +233,10 @@ impl Workload {
         time: Time,
         history: Arc<Mutex<History>>,
     ) -> Self {
-        let mut community = Community::draw(&mut Rng::fork(load.seed, "community"));
+        let mut community = match load.clients == 0 && load.mix.probes_from_ms.is_some() {
+            true => Community::of_probes(),
+            false => Community::draw(&mut Rng::fork(load.seed, "community")),
+        };
         if load.mix["week"] > 0 {
             community.add_week();
         }
@@ -261,6 +269,7 @@ impl Workload {
             load: Arc::clone(&self.load),
             distrusted: self.load.distrusted.clone(),
             home: None,
+            extra_patience: self.settings.extra_patience,
             community: Arc::clone(&self.community),
             history: Arc::clone(&self.history),
             services: Arc::clone(&self.services),
@@ -458,7 +467,8 @@ impl Workload {
         }
         // A node keeps proposing a request until its own timeout, even if the client has given up. Only after that is the state stable
         // enough to compare nodes that are read one after the other.
-        self.rest.wait(Goal::Drained, DRAIN_TIME).await;
+        let own_time = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
+        self.rest.wait(Goal::Drained, DRAIN_TIME.max(own_time)).await;
         self.begin_phase(AT_REST);
         verifier.collect_state().await?;
         Ok(())

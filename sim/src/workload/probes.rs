@@ -1,27 +1,44 @@
-//! Probes: a light load that shows whether writes and certificates go on, at a fraction of the ordinary clients' cost.
+//! Probes: a light load that shows whether writes, trades and certificates go on, at a fraction of the ordinary clients' cost.
 //!
-//! Each node has a probe that uses only this node, because in a partial partition only some nodes reach the leader.
+//! Each node has a probe that uses only this node, because in a partial partition only some nodes reach the leader. The probes report
+//! the meters of a seller that has too little energy for its two PPAs, so every delivery depends on the merit order.
 
 use std::time::Duration;
 
 use checkers::history::{Outcome, Reported};
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::FIRST_EPOCH;
 use super::client::Client;
 
-/// The interval at which a probe books and seals a value. The probes take turns within it.
+/// The interval at which a probe reports and seals an epoch. The probes take turns within it.
 const INTERVAL_MS: u64 = 3_000;
 /// A probe's client number is this plus its node.
 pub(super) const FIRST_NUMBER: u64 = 200;
+/// The turns go round this many epochs and then correct them, because the final checks read every epoch on every node.
+const EPOCHS: u64 = 12;
+
+/// The seller and its buyers, each with the watt-hours that it draws in a turn.
+pub(super) const METERS: [(&str, i64); 3] = [("school-roof", -1_000), ("bakery", 700), ("laundry", 700)];
+
+/// The parameters of `contract.add` for each PPA. The merit order is neither that of their ids nor that of their creation.
+pub(super) fn contracts() -> [Value; 2] {
+    let [(seller, _), (second, _), (first, _)] = METERS;
+    [(second, 2, 150_000), (first, 1, 200_000)].map(|(buyer, priority, price)| {
+        json!({
+            "contractId": format!("ppa-{buyer}"), "assetId": seller, "partnerId": buyer, "direction": "to", "delivery": "matched",
+            "energy": 1_000_000_000, "priority": priority, "price": price, "valid_from": FIRST_EPOCH,
+        })
+    })
+}
 
 impl Client {
-    /// Books and seals values at `node`, from `from_ms` until the faults end.
+    /// Reports the meters and seals their epoch at `node`, from `from_ms` until the faults end.
     pub(super) async fn probe(mut self, node: u64, from_ms: u64) {
         self.home = Some(node);
-        let meter = format!("probe-{node}");
-        let offset_ms = node % self.load.nodes * INTERVAL_MS / self.load.nodes;
-        let mut is_sealed = false;
-        for turn_ms in (from_ms + offset_ms..self.load.until_ms).step_by(INTERVAL_MS as usize) {
+        let (nodes, place) = (self.load.nodes, node % self.load.nodes);
+        let turns = (from_ms + place * INTERVAL_MS / nodes..self.load.until_ms).step_by(INTERVAL_MS as usize);
+        for (round, turn_ms) in (0..).zip(turns) {
             // Skip the turns that have passed while a request was waiting.
             let Some(wait_ms) = turn_ms.checked_sub(self.time.now_ms()) else {
                 continue;
@@ -30,26 +47,23 @@ impl Client {
             if !self.load.roster.lock().members.contains(&node) {
                 continue;
             }
-            let (epoch, label) = (self.epoch(), format!("{}-{turn_ms}", self.name));
-            let body = json!({"meterId": meter, "epoch": epoch, "consumption": 1, "label": label});
-            let value = Reported {
-                meter: meter.clone(),
+            let epoch = FIRST_EPOCH + (round * nodes + place) % EPOCHS;
+            let values = METERS.map(|(meter, consumption)| Reported {
+                meter: meter.to_owned(),
                 epoch,
-                consumption: 1,
-                label,
-            };
-            if self.operate("balancing.addSettlement", body, vec![value]).await != Outcome::Done {
-                continue;
+                consumption,
+                label: format!("{}-{turn_ms}-{meter}", self.name),
+            });
+            let item = |value: &Reported| json!({"meterId": value.meter, "epoch": epoch, "consumption": value.consumption, "label": value.label});
+            let body = values.iter().map(item).collect();
+            if self
+                .operate("balancing.addSettlements", body, values.into())
+                .await
+                == Outcome::Done
+            {
+                self.operate("balancing.sealEpoch", json!({"epoch": epoch}), Vec::new())
+                    .await;
             }
-            let action = if is_sealed {
-                "balancing.correct"
-            } else {
-                "balancing.seal"
-            };
-            let body = json!({"assetId": meter, "epoch": epoch});
-            // A conflict means that the leader or an unanswered request has already made the seal.
-            let outcome = self.operate(action, body, Vec::new()).await;
-            is_sealed |= matches!(outcome, Outcome::Done | Outcome::Refused(409, _));
         }
     }
 }

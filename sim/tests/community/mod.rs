@@ -478,13 +478,14 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
             .unwrap()
             .success()
     );
-    for args in ["--example", "--example outrage"] {
-        let error = folder.call(&program, args, 2);
+    for (args, code, start) in [
+        ("--example", 0, "Start with"),
+        ("--example outrage", 2, "gridseal-sim: "),
+    ] {
+        let text = folder.call(&program, args, code);
         assert!(
-            error.starts_with("gridseal-sim: ")
-                && error.contains(" outage ")
-                && error.contains(" isolated-leader "),
-            "{error}"
+            text.starts_with(start) && text.contains(" outage ") && text.contains(" isolated-leader "),
+            "{text}"
         );
     }
     let text = folder.call(&program, "--example outage", 0);

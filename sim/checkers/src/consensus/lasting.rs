@@ -110,6 +110,8 @@ struct Current {
 pub struct Lasting {
     /// Whether the cluster has the timing for distant sites.
     pub is_wide_area: bool,
+    /// For any timing: the time limits, in per cent of the usual ones. It takes precedence over `is_wide_area`.
+    pub limits_percent: Option<u64>,
     current: Current,
     newest_block: Option<u64>,
     periods: Vec<Period>,
@@ -198,7 +200,8 @@ impl Lasting {
     }
 
     fn scaled(&self, ms: u64) -> u64 {
-        ms * if self.is_wide_area { WIDE_AREA_FACTOR } else { 1 }
+        let factor = if self.is_wide_area { WIDE_AREA_FACTOR } else { 1 };
+        ms * self.limits_percent.unwrap_or(100 * factor) / 100
     }
 
     /// How long after the last change, and how long after its creation, a block may be uncertified. The later time applies.

@@ -25,12 +25,10 @@ pub fn check(book: &Book) -> Vec<(&'static str, String)> {
 pub(crate) fn examined(book: &Book, evidence: &mut Evidence) {
     let oracle = &book.oracle;
     let deliveries = oracle.statements.iter().filter(|s| s.kind == "contract");
+    let deliveries = deliveries.count() as u64;
+    evidence.deliveries_compared += deliveries;
     evidence.add("conservation", oracle.seals.len() as u64, "seal(s) balanced");
-    evidence.add(
-        "contract caps",
-        deliveries.count() as u64,
-        "deliver(ies) within the caps",
-    );
+    evidence.add("contract caps", deliveries, "deliver(ies) within the caps");
     evidence.add("laws", oracle.law_checks, "contract(s) in sealed epochs");
     evidence.add(
         "upstream",

@@ -24,9 +24,14 @@ pub(super) struct Lines {
 impl SimNet {
     /// Whether every line is [supported](LineProperty::is_supported).
     pub(crate) fn has_supported_lines(&self) -> bool {
+        self.has_only_lines(LineProperty::is_supported)
+    }
+
+    /// Whether the value of every line's property is acceptable.
+    pub(crate) fn has_only_lines(&self, accepts: impl Fn(LineProperty, u64) -> bool) -> bool {
         let state = self.0.lock();
         let mut values = state.lines.values.iter();
-        values.all(|((_, property), value)| property.is_supported(*value))
+        values.all(|((_, property), value)| accepts(*property, *value))
     }
 
     #[cfg(test)]

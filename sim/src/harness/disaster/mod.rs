@@ -28,9 +28,10 @@ use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan};
 use crate::harness::cluster::ClusterSetup;
 use crate::support::rng::{PerMillion, Rng};
+use crate::support::trace;
 use crate::workload::http::Http;
 use crate::workload::roster::Roster;
-use crate::workload::{Mix, Options, Trader};
+use crate::workload::{Mix, Options, Trader, record_attempt};
 
 /// The coverage states that 200 seeds must reach between them.
 pub const STATES: &[&str] = &[
@@ -188,9 +189,9 @@ async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), St
         let newest = site::newest_epoch(&gateway);
         let epoch = newest.map_or(1, |epoch| epoch.get() + 1);
         let value = json!({"meterId": site::METER, "epoch": epoch, "consumption": rng.within(1..=1_000_000), "label": "solar"});
-        let booked = http
-            .call(node, "balancing.addSettlement", None, &value, DEADLINE)
-            .await;
+        let (action, (sent_ms, _)) = ("balancing.addSettlement", trace::current());
+        let booked = http.call(node, action, None, &value, DEADLINE).await;
+        record_attempt("client", node, action, sent_ms, &booked);
         if booked.is_ok_and(|answer| answer.status == 200) {
             // The certificates are collected on the nodes.
             let _ = http

@@ -18,7 +18,7 @@ use super::market::Market;
 use crate::env::disk::SimDisk;
 use crate::env::host::Machine;
 use crate::faults::Fault;
-use crate::harness::cluster::ClusterSetup;
+use crate::harness::cluster::{ClusterSetup, LastRecorded};
 use crate::harness::dishonest::REFUSED;
 use crate::support::rng::Rng;
 
@@ -127,6 +127,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
 /// Passes every certificate and clearing of a node to the checkers, and reports unexpected alarms.
 async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
     let (mut collected, mut revisions) = (BTreeSet::new(), BTreeMap::new());
+    let mut recorded = LastRecorded::default();
     loop {
         tokio::time::sleep(COLLECT_INTERVAL).await;
         let mut traded: Vec<Epoch> = Vec::new();
@@ -151,6 +152,7 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
             }
         }
         let (status, mut site) = (gateway.status(), site.borrow_mut());
+        recorded.record_changes(status.node, &status, None);
         let expected = site.certificates.rolled_back.contains(&gateway.lineage());
         for (sender, notice) in gateway.refused_snapshots() {
             if site.forger == Some(sender) && !site.reached.contains(&REFUSED) {

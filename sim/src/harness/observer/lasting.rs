@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use checkers::consensus::lasting::{Ending, Lasting, Period, Sample, Write};
-use checkers::consensus::situation::{Condition, Situation};
+use checkers::consensus::situation::{Condition, Grade, Situation};
 use server::gateway::{Backend as _, Gateway};
 
 use super::Observer;
 use super::connectivity::connected;
+use crate::case::timing::limits_percent;
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::faults::timeline::{self, AttemptResult, Event, EventKind};
@@ -61,7 +62,7 @@ impl Observer {
         let has_transfer = std::mem::replace(&mut lasting.leader, sample.leader) != sample.leader
             && lasting.ordered_ms.is_some_and(|at_ms| now <= at_ms + ORDER_MS);
         let checker = &mut lasting.checker;
-        checker.is_wide_area = self.grace_ms > 0;
+        checker.limits_percent = Some(limits_percent(self.grace_ms));
         if has_fault || has_restart || has_transfer || !checker.is_in(&situation) {
             checker.begin(situation, sample);
         }
@@ -141,7 +142,10 @@ impl Observer {
         Situation {
             voters: hosts.iter().map(condition).collect(),
             cuts: pairs.filter(|&(a, b)| !is_linked(a, b)).collect(),
-            network: world.net().worst_grade(&machines),
+            network: match self.lines_suit_timing(world) {
+                true => world.net().worst_grade(&machines),
+                false => Grade::Unsupported,
+            },
         }
     }
 }

@@ -27,6 +27,8 @@ use server::archive::ArchiveStatus;
 use server::backend::NodeStatus;
 use server::gateway::{Backend as _, Gateway};
 
+use crate::case::deliveries::Deliveries;
+use crate::case::timing::OwnTiming;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::Host;
 use crate::env::world::World;
@@ -59,6 +61,8 @@ pub struct Observer {
     pub origin_ms: u64,
     /// Added to the deadlines for progress and recovery.
     pub(crate) grace_ms: u64,
+    /// The cluster's own timing, which may support fewer lines than that of distant sites.
+    pub(crate) timing: Option<OwnTiming>,
     /// Nodes that forge their snapshots. A majority that includes one may be unable to catch up.
     pub(crate) forgers: BTreeSet<u64>,
     /// Nodes that misbehave in any way.
@@ -106,6 +110,7 @@ pub struct Observer {
     corruptions: usize,
     incompatible: IncompatibleNodes,
     blocks: Blocks,
+    pub(crate) deliveries: Deliveries,
     topology: TopologyLog,
 }
 
@@ -122,6 +127,7 @@ impl Observer {
             watch: Monitor::new(excused.clone(), corrupt_ledgers.clone()),
             origin_ms: EPOCH_MS,
             grace_ms: 0,
+            timing: None,
             forgers: BTreeSet::new(),
             dishonest: BTreeSet::new(),
             lasting: LastingWatch::default(),
@@ -155,6 +161,7 @@ impl Observer {
             corruptions: 0,
             incompatible: IncompatibleNodes::default(),
             blocks: Blocks::default(),
+            deliveries: Deliveries::default(),
             topology: TopologyLog::default(),
         }
     }
@@ -337,6 +344,9 @@ impl Observer {
                 let is_healthy = !self.excused.contains(&node) && !self.corrupt_ledgers.contains(&node);
                 let violation = self.blocks.look(node, boot, &ledger, is_healthy);
                 self.watch.complain(now, "agreement", violation);
+                if ledger.applied() != self.applied.get(&node).copied() {
+                    self.deliveries.look(now, node, &ledger, is_healthy);
+                }
                 (ledger.applied(), ledger.state().0, ledger.now())
             };
             if let Some(applied) = applied
@@ -390,6 +400,15 @@ impl Observer {
             self.watch.isolation.look(now, &isolated);
             self.connectivity = connectivity;
         }
+    }
+
+    fn lines_suit_timing(&self, world: &World) -> bool {
+        let suit = |timing: OwnTiming| {
+            world
+                .net()
+                .has_only_lines(|property, value| timing.supports(property, value))
+        };
+        self.timing.is_none_or(suit)
     }
 
     /// The members that have neither a damaged disk nor a corrupt ledger, and have not halted.
@@ -512,7 +531,7 @@ impl Observer {
         awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
         awake.retain(|host| world.net().is_diallable(host.ip()) && !self.forgers.contains(&host.id()));
         // A leader behind an unsupported line can stall even the nodes whose own lines are good.
-        if !world.net().has_supported_lines() {
+        if !world.net().has_supported_lines() || !self.lines_suit_timing(world) {
             awake.clear();
         }
         let stable = self.stable.after(self.grace_ms, now, majority(&awake));

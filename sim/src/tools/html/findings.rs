@@ -29,15 +29,17 @@ pub(super) fn problems(assessment: &Assessment) -> String {
     section("Violations", "broken", violations) + &section("Faults that never struck", "", missed)
 }
 
-/// The nodes' newest blocks around each fault and at the end.
+/// The PPAs, whether the nodes agree, and their newest blocks around each fault and at the end.
 pub(super) fn agreement(assessment: &Assessment) -> String {
+    let items = |lines: Vec<String>| lines.into_iter().map(|line| item(&line));
+    let mut out = section(findings::TRADES, "", items(findings::trades(assessment)));
+    let mut summary = findings::agreement_summary(assessment);
+    let legend = assessment.agreement.as_ref().and_then(findings::table_legend);
+    summary.extend(legend.map(str::to_owned));
+    out += &section("Agreement", "", items(summary));
     let Some(agreement) = &assessment.agreement else {
-        return String::new();
+        return out;
     };
-    let mut out = format!(
-        "<h2>Agreement</h2>\n<p>{}.</p>\n",
-        findings::seal_totals(agreement)
-    );
     for fault in &agreement.faults {
         out += &table(&findings::fault_heading(fault), &findings::fault_table(fault));
         let waiting = findings::uncertified(fault);
@@ -48,6 +50,12 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
     let mut at_end = vec![vec!["newest block".to_owned(), "at the end".to_owned()]];
     at_end.extend(findings::rows(&[&agreement.at_end]));
     out + &table("After the run", &at_end)
+}
+
+/// What the faults cost the clients.
+pub(super) fn availability(assessment: &Assessment) -> String {
+    let lines = assessment.availability.lines();
+    section(findings::AVAILABILITY, "", lines.iter().map(|line| item(line)))
 }
 
 /// The expectations and guarantees with their evidence, and the nodes that were left out.

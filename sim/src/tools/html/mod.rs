@@ -23,17 +23,20 @@ pub(crate) struct Additions {
     pub(crate) axis: Vec<(u64, String)>,
     /// HTML below the timeline.
     pub(crate) section: String,
-    /// The scenario file.
-    pub(crate) source: String,
 }
 
 /// Returns the HTML report of a run.
 pub fn page(case: &Case, report: &Report) -> String {
-    page_with(&case.into(), &report.clone().into(), None)
+    page_with(&case.into(), &report.clone().into(), &case.to_toml(), None)
 }
 
-/// Like [`page`], with the additions of a scenario with a community.
-pub(crate) fn page_with(case: &RunSpec, run: &RunReport, additions: Option<&Additions>) -> String {
+/// Like [`page`], with the text of a scenario file that repeats the run, and the additions of a scenario with a community.
+pub(crate) fn page_with(
+    case: &RunSpec,
+    run: &RunReport,
+    source: &str,
+    additions: Option<&Additions>,
+) -> String {
     let mut out = String::new();
     let (report, assessment) = (&run.report, Assessment::new(case, run));
     let mut add = |text: &str| {
@@ -63,6 +66,9 @@ pub(crate) fn page_with(case: &RunSpec, run: &RunReport, additions: Option<&Addi
         report.events,
         report.trace.get(..16).unwrap_or(&report.trace)
     ));
+    for note in case.timing_notes() {
+        add(&format!("<p>{}</p>", escaped(&note)));
+    }
     additions.iter().for_each(|additions| add(&additions.lead));
     add(&findings::problems(&assessment));
     add("<h2>Timeline</h2>");
@@ -78,6 +84,7 @@ pub(crate) fn page_with(case: &RunSpec, run: &RunReport, additions: Option<&Addi
     add(LEGEND);
     additions.iter().for_each(|additions| add(&additions.section));
     add(&findings::agreement(&assessment));
+    add(&findings::availability(&assessment));
     add(&findings::verdicts(&assessment));
     for program in &run.programs {
         add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
@@ -114,7 +121,7 @@ pub(crate) fn page_with(case: &RunSpec, run: &RunReport, additions: Option<&Addi
     add("<details><summary>as a case file for replay</summary>");
     add(&format!(
         "<pre>{}</pre></details>\n</body>\n</html>",
-        escaped(&additions.map_or_else(|| case.to_toml(), |additions| additions.source.clone()))
+        escaped(source)
     ));
     out
 }

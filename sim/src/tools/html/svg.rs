@@ -1,11 +1,11 @@
 //! Draws the timeline as SVG: time runs to the right, with one lane per node and program, faults above and seals below.
 //!
 //! A lane has two rows: the node's state, and its requests with their results. Partitions are shaded, and a node that is cut off from
-//! the majority is hatched. The final checks have a grey background, and often a smaller scale. Each colour has one meaning.
+//! the majority is hatched. The final checks have a grey background. Each colour has one meaning.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use checkers::wording::counted;
 
@@ -25,8 +25,6 @@ const LEFT_MARGIN: f64 = 76.0;
 const WIDTH: f64 = 1_440.0;
 /// The minimum width of one second.
 const MIN_SECOND_WIDTH: f64 = 12.0;
-/// The minimum share of the width that the scenario gets, however long its final checks take.
-const MIN_SCENARIO_SHARE: f64 = 0.6;
 /// The number of rows for fault labels.
 const LABEL_ROWS: usize = 7;
 /// The height of a row of fault labels.
@@ -42,36 +40,56 @@ const SEALS_HEIGHT: f64 = 56.0;
 /// The width of the mark for a response.
 const RESPONSE_WIDTH: f64 = 1.5;
 
-/// Draws the timeline. If `labels` are given for the time axis, the picture uses a single scale and fits the page however long the run
-/// is.
+/// Draws the timeline. The final checks get a picture of their own, which is folded away unless a guarantee was violated in them. If
+/// `labels` are given for the time axis, there is a single picture that fits the page however long the run is.
 pub(super) fn draw(
     case: &RunSpec,
     run: &RunReport,
     faults: &[AroundFault],
     labels: Option<&[(u64, String)]>,
 ) -> String {
+    let violations = run.report.violations.iter().map(|violation| violation.at_ms);
+    let events = run.report.timeline.events.iter().map(|event| event.at_ms);
+    let end_ms = events.chain(violations.clone()).max().unwrap_or(0).max(1_000);
+    let picture = |window| picture(case, run, faults, labels, window, end_ms);
+    if labels.is_some() || end_ms <= case.duration_ms {
+        return picture(0..=end_ms);
+    }
+    format!(
+        "{}<details{}><summary>the final checks, from {} to {}</summary>\n{}</details>",
+        picture(0..=case.duration_ms),
+        if violations.max() > Some(case.duration_ms) {
+            " open"
+        } else {
+            ""
+        },
+        seconds(case.duration_ms),
+        seconds(end_ms),
+        picture(case.duration_ms..=end_ms)
+    )
+}
+
+/// Draws the part of a run that lies in a window of virtual milliseconds.
+fn picture(
+    case: &RunSpec,
+    run: &RunReport,
+    faults: &[AroundFault],
+    labels: Option<&[(u64, String)]>,
+    window: RangeInclusive<u64>,
+    end_ms: u64,
+) -> String {
     let (report, timeline) = (&run.report, &run.report.timeline);
-    let last = timeline
-        .events
-        .iter()
-        .map(|event| event.at_ms)
-        .chain(report.violations.iter().map(|v| v.at_ms));
-    let end_ms = last.max().unwrap_or(0).max(1_000);
-    let (second_width, min_share) = if labels.is_some() {
-        (0.0, 0.0)
-    } else {
-        (MIN_SECOND_WIDTH, MIN_SCENARIO_SHARE)
-    };
-    let width = (to_f64(end_ms) / 1_000.0 * second_width).max(WIDTH - LEFT_MARGIN - 20.0);
+    let second_width = if labels.is_some() { 0.0 } else { MIN_SECOND_WIDTH };
+    let width =
+        (to_f64(window.end() - window.start()) / 1_000.0 * second_width).max(WIDTH - LEFT_MARGIN - 20.0);
     let quiet_ms = case.duration_ms.min(end_ms);
-    let scenario_width = width * (to_f64(quiet_ms) / to_f64(end_ms)).max(min_share);
     let lanes_y = 34.0 + ROW_HEIGHT * to_f64(LABEL_ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
     let programs_y = lanes_y + to_f64(nodes.len() as u64) * (LANE_HEIGHT + LANE_GAP);
     let seals_y = programs_y + to_f64(run.programs.len() as u64) * PROGRAM_HEIGHT;
     let mut canvas = Canvas {
         out: String::new(),
-        scenario_width: if quiet_ms < end_ms { scenario_width } else { width },
+        window: window.clone(),
         width,
         quiet_ms,
         end_ms,
@@ -105,7 +123,11 @@ pub(super) fn draw(
     canvas.seals(timeline);
     canvas.uncertified(faults);
     canvas.faults(timeline);
-    for violation in &report.violations {
+    for violation in report
+        .violations
+        .iter()
+        .filter(|violation| window.contains(&violation.at_ms))
+    {
         let title = format!(
             "{} {} violated: {}",
             seconds(violation.at_ms),
@@ -132,8 +154,8 @@ struct Canvas {
     out: String,
     /// The width of the whole time axis, in pixels.
     width: f64,
-    /// The width of the part before the faults end and the final checks begin.
-    scenario_width: f64,
+    /// The virtual milliseconds that the picture shows.
+    window: RangeInclusive<u64>,
     quiet_ms: u64,
     end_ms: u64,
     lanes_y: f64,
@@ -160,21 +182,21 @@ impl Canvas {
         self.out.push('\n');
     }
 
+    /// Returns the position of a time, or the nearer edge if it is outside the picture.
     fn x(&self, ms: u64) -> f64 {
-        let checks_ms = ms.min(self.end_ms).saturating_sub(self.quiet_ms);
-        LEFT_MARGIN
-            + to_f64(ms.min(self.quiet_ms)) * self.scale()
-            + to_f64(checks_ms) * self.scale_of_checks()
+        let (from_ms, until_ms) = (*self.window.start(), *self.window.end());
+        LEFT_MARGIN + to_f64(ms.clamp(from_ms, until_ms) - from_ms) * self.scale()
     }
 
-    /// Returns the pixels per millisecond during the scenario.
+    /// Returns the pixels per millisecond.
     fn scale(&self) -> f64 {
-        self.scenario_width / to_f64(self.quiet_ms)
+        self.width / to_f64((self.window.end() - self.window.start()).max(1))
     }
 
-    /// Returns the pixels per millisecond during the final checks.
-    fn scale_of_checks(&self) -> f64 {
-        (self.width - self.scenario_width) / to_f64((self.end_ms - self.quiet_ms).max(1))
+    /// Whether a period reaches into the picture. One that only touches an edge from outside doesn't.
+    fn shows(&self, from_ms: u64, to_ms: u64) -> bool {
+        let is_inside = self.window.contains(&from_ms) && self.window.contains(&to_ms);
+        is_inside || (from_ms < *self.window.end() && to_ms > *self.window.start())
     }
 
     fn lane_y(&self, node: u64) -> f64 {
@@ -183,6 +205,9 @@ impl Canvas {
     }
 
     fn bar(&mut self, from_ms: u64, to_ms: u64, y: f64, height: f64, fill: &str, title: &str) {
+        if !self.shows(from_ms, to_ms) {
+            return;
+        }
         let x = self.x(from_ms);
         let width = (self.x(to_ms) - x).max(1.0);
         let title = if title.is_empty() {
@@ -195,26 +220,16 @@ impl Canvas {
         ));
     }
 
-    /// Shades the final checks, and marks the break in the axis if they have another scale.
+    /// Shades the final checks.
     fn final_checks(&mut self, timeline: &Timeline) {
-        if self.quiet_ms >= self.end_ms {
+        if self.quiet_ms >= *self.window.end() {
             return;
         }
-        let (x, bottom) = (self.x(self.quiet_ms), self.bottom);
-        self.bar(self.quiet_ms, self.end_ms, 4.0, bottom - 4.0, "#f1f2f4", "");
+        self.bar(self.quiet_ms, self.end_ms, 4.0, self.bottom - 4.0, "#f1f2f4", "");
         let mut heading = "final checks".to_owned();
         let mut later = timeline.events.iter().filter(|event| event.at_ms > self.quiet_ms);
         if later.any(|event| matches!(&event.what, EventKind::Fault(fault) if !fault.is_ending())) {
             heading += ", with the simulator's own faults";
-        }
-        let compression = self.scale() / self.scale_of_checks();
-        if compression >= 1.05 {
-            let _ = write!(heading, "; time is compressed {compression:.1} ×");
-            self.add(&format!(
-                "<path d=\"M{x:.1} 4V{:.0}l-5 3l10 4l-10 4l5 3\" fill=\"none\" stroke=\"#1b1f24\" stroke-width=\"1.5\">{}</path>",
-                bottom - 10.0,
-                tooltip("the axis changes its scale here")
-            ));
         }
         // Align the heading to the right, so that it stays in the picture however short the final checks are.
         self.add(&format!(
@@ -253,16 +268,10 @@ impl Canvas {
     }
 
     fn axis(&mut self, labels: Option<&[(u64, String)]>) {
-        let (quiet, bottom) = (self.quiet_ms / 1_000, self.bottom);
-        let step = |scale: f64| {
-            let mut steps = [1, 2, 5, 10, 30, 60].into_iter();
-            steps
-                .find(|step| to_f64(*step) * scale * 1_000.0 >= 44.0)
-                .unwrap_or(300)
-        };
-        let (fine, coarse) = (step(self.scale()), step(self.scale_of_checks()));
-        let marked = |at: &u64| at.is_multiple_of(if *at <= quiet { fine } else { coarse });
-        let in_seconds = (0..=self.end_ms / 1_000).filter(marked);
+        let (bottom, mut steps) = (self.bottom, [1, 2, 5, 10, 30, 60].into_iter());
+        let step = steps.find(|step| to_f64(*step) * self.scale() * 1_000.0 >= 44.0);
+        let in_seconds = self.window.start().div_ceil(1_000)..=self.window.end() / 1_000;
+        let in_seconds = in_seconds.filter(|at| at.is_multiple_of(step.unwrap_or(300)));
         let in_seconds: Vec<_> = in_seconds.map(|at| (at * 1_000, format!("{at} s"))).collect();
         let mut next_free_x = 0.0;
         for (at_ms, label) in labels.unwrap_or(&in_seconds) {
@@ -327,6 +336,7 @@ impl Canvas {
         for (at, until, title) in pauses {
             self.bar(at, until, y, 22.0, "url(#paused)", &title);
         }
+        marks.retain(|(at, ..)| self.window.contains(at));
         for (at, colour, title) in marks {
             let x = self.x(at);
             self.add(&format!(
@@ -390,6 +400,9 @@ impl Canvas {
                 self.request(call, event.at_ms, y + 17.0);
             }
         }
+        if !self.window.contains(&program.ended_ms) {
+            return;
+        }
         self.add(&format!(
             "<circle cx=\"{:.1}\" cy=\"{:.1}\" r=\"3.2\" fill=\"{}\">{}</circle>",
             self.x(program.ended_ms) + 5.0,
@@ -412,6 +425,9 @@ impl Canvas {
             asked_ms,
             heard,
         } = attempt;
+        if !self.shows(*asked_ms, ended_ms) {
+            return;
+        }
         let (colour, row, what) = match heard {
             AttemptResult::Done if attempt.is_write() => ("#009e73", 0.0, "acknowledged".to_owned()),
             AttemptResult::Done => ("#1b1f24", 5.0, "answered".to_owned()),
@@ -432,10 +448,13 @@ impl Canvas {
             ),
             false => String::new(),
         };
-        self.add(&format!(
-            "<g>{wait}<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{RESPONSE_WIDTH}\" height=\"5\" fill=\"{colour}\"/>{}</g>",
-            tooltip(&title)
-        ));
+        let mark = match self.window.contains(&ended_ms) {
+            true => format!(
+                "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{RESPONSE_WIDTH}\" height=\"5\" fill=\"{colour}\"/>"
+            ),
+            false => String::new(),
+        };
+        self.add(&format!("<g>{wait}{mark}{}</g>", tooltip(&title)));
     }
 
     /// Shades the lanes of the partitioned nodes from the start of each partition until it heals.
@@ -448,6 +467,9 @@ impl Canvas {
             };
             let leader_suffix = leader.map_or(String::new(), |leader| format!(": n{leader}"));
             let (since, until) = (lasts.start, lasts.end.min(self.end_ms));
+            if !self.shows(since, until) {
+                continue;
+            }
             let title = format!("{fault}{leader_suffix}, {} to {}", seconds(since), seconds(until));
             let (x, width) = (self.x(since), (self.x(until) - self.x(since)).max(1.0));
             for node in nodes {
@@ -500,11 +522,13 @@ impl Canvas {
             );
             let (x, height) = (self.x(at), 10.0 + 8.0 * to_f64((*version).min(3)));
             let foot = y + SEALS_HEIGHT - 4.0;
-            self.add(&format!(
+            if self.window.contains(&at) {
+                self.add(&format!(
                 "<rect x=\"{x:.1}\" y=\"{:.1}\" width=\"1.6\" height=\"{height:.1}\" fill=\"#56b4e9\">{}</rect>",
                 foot - height,
                 tooltip(&title)
             ));
+            }
             if let Some(until) = since
                 .map(|since| since.unwrap_or(self.end_ms))
                 .filter(|until| *until > at)
@@ -541,6 +565,7 @@ impl Canvas {
         let lanes_y = self.lanes_y;
         for event in &timeline.events {
             let (text, title) = match &event.what {
+                _ if !self.window.contains(&event.at_ms) => continue,
                 // The steps that heal all faults at the end are represented by the start of the final checks.
                 EventKind::Fault(_) if event.at_ms == quiet => continue,
                 EventKind::Fault(fault) if previous.as_ref() == Some(&(event.at_ms, fault.clone())) => {

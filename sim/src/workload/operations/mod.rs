@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::client::{Client, check_response};
-use super::{LATE_EPOCHS, ROOT};
+use super::{LATE_EPOCHS, ROOT, probes};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::http::Http;
@@ -26,7 +26,7 @@ use checkers::history::{History, Outcome, Read, RefusedRead, Reported, reported}
 pub(super) const MAX_AMOUNT: u64 = 1 << 40;
 
 impl Client {
-    /// Creates the community, retrying for as long as it takes. It avoids nodes whose disks may be irreparable, because hundreds of
+    /// Creates the community and the probes' PPAs, retrying for as long as it takes. It avoids nodes whose disks may be irreparable, because hundreds of
     /// requests that time out on such a node would outlast the run.
     pub(super) async fn create_community(&mut self) {
         let avoided = &self.distrusted | &self.load.excused;
@@ -35,7 +35,9 @@ impl Client {
         }
         let community = Arc::clone(&self.community);
         let upserts = community.upserts.iter().map(|body| ("asset.upsert", body));
-        let contracts = community.contracts.iter().map(|body| ("contract.add", body));
+        let of_probes = self.load.mix.probes_from_ms.map(|_| probes::contracts());
+        let contracts = community.contracts.iter().chain(of_probes.iter().flatten());
+        let contracts = contracts.map(|body| ("contract.add", body));
         let ids: Vec<&str> = community.meters.iter().map(|meter| meter.id.as_str()).collect();
         let roster = json!({ "meters": ids });
         let roster = std::iter::once(("balancing.addRoster", &roster));

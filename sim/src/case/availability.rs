@@ -1,0 +1,218 @@
+//! Measures a run's [`Availability`] from its timeline, up to the start of the final checks.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::run_report::RunReport;
+use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
+use crate::support::availability::{Availability, Wait, Warning};
+
+/// After a failed write, clients count as still trying if one of them sends another within this time.
+const RETRY_MS: u64 = 5_000;
+
+impl RunReport {
+    pub(crate) fn availability(&self) -> Availability {
+        let (report, events) = (&self.report, &self.report.timeline.events);
+        let end_ms = report.timeline.quiet_ms().unwrap_or(report.end_ms());
+        let terms = events.iter().filter_map(|event| match event.what {
+            EventKind::Role { term: term @ 1.., .. } if event.at_ms < end_ms => Some(term),
+            _ => None,
+        });
+        let warnings = self.warnings.iter().map(|(message, times_ms)| Warning {
+            message: message.clone(),
+            count: times_ms.iter().filter(|at_ms| **at_ms < end_ms).count() as u64,
+        });
+        let longest_outage = longest(outages(events, end_ms));
+        let failed = writes(events).filter(|(attempt, ended_ms, ending)| {
+            let overlaps = |wait: Wait| attempt.asked_ms < wait.from_ms + wait.ms && *ended_ms > wait.from_ms;
+            *ending == Step::Failed && longest_outage.is_some_and(overlaps)
+        });
+        Availability {
+            longest_outage,
+            outage_nodes: failed.map(|(attempt, ..)| attempt.node).collect(),
+            longest_certificate_wait: longest(certificate_waits(events, end_ms)),
+            elections: BTreeSet::from_iter(terms).len() as u64,
+            commonest_warning: warnings
+                .filter(|warning| warning.count > 0)
+                .min_by_key(|warning| Reverse(warning.count)),
+        }
+    }
+}
+
+fn longest(waits: Vec<Wait>) -> Option<Wait> {
+    waits.into_iter().min_by_key(|wait| Reverse(wait.ms))
+}
+
+fn wait(from_ms: u64, until_ms: u64, ongoing: bool) -> Wait {
+    let ms = until_ms - from_ms;
+    Wait { ms, from_ms, ongoing }
+}
+
+/// What happens to a write. Of simultaneous steps, the earlier variant comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    Sent,
+    Failed,
+    Acknowledged,
+}
+
+/// The clients' writes, each with the time and the kind of its end.
+fn writes(events: &[Event]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
+    events.iter().filter_map(|event| {
+        let EventKind::Attempt(attempt) = &event.what else {
+            return None;
+        };
+        let ending = match attempt.heard {
+            AttemptResult::Done => Step::Acknowledged,
+            AttemptResult::Refused(429 | 500.., _) | AttemptResult::Unsure(_) | AttemptResult::NoResponse => {
+                Step::Failed
+            }
+            // The request itself was wrong.
+            AttemptResult::Refused(..) => return None,
+        };
+        attempt.is_write().then_some((attempt, event.at_ms, ending))
+    })
+}
+
+/// The periods before `end_ms` in which clients tried to write and no write was acknowledged.
+fn outages(events: &[Event], end_ms: u64) -> Vec<Wait> {
+    let steps = writes(events)
+        .flat_map(|(attempt, ended_ms, ending)| [(attempt.asked_ms, Step::Sent), (ended_ms, ending)]);
+    let mut steps = Vec::from_iter(steps);
+    steps.retain(|(at_ms, _)| *at_ms < end_ms);
+    steps.sort_unstable();
+    let (mut outages, mut since_ms, mut open, mut previous_ms) = (Vec::new(), None, 0_u64, 0);
+    for (at_ms, step) in steps {
+        if open == 0 && at_ms > previous_ms + RETRY_MS {
+            outages.extend(since_ms.take().map(|since_ms| wait(since_ms, previous_ms, false)));
+        }
+        let began_ms = *since_ms.get_or_insert(at_ms);
+        open = if step == Step::Sent {
+            open + 1
+        } else {
+            open.saturating_sub(1)
+        };
+        if step == Step::Acknowledged {
+            outages.push(wait(began_ms, at_ms, false));
+            since_ms = (open > 0).then_some(at_ms);
+        }
+        previous_ms = at_ms;
+    }
+    let ongoing = open > 0 || end_ms <= previous_ms + RETRY_MS;
+    let until_ms = if ongoing { end_ms } else { previous_ms };
+    outages.extend(since_ms.map(|since_ms| wait(since_ms, until_ms, ongoing)));
+    outages
+}
+
+/// For each block with seals: the time from when a node first had it until a node had its certificate, or until `end_ms`.
+fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
+    let (mut waits, mut made_ms, mut certified) = (Vec::new(), BTreeMap::new(), 0);
+    for event in events.iter().filter(|event| event.at_ms < end_ms) {
+        match event.what {
+            EventKind::NewestBlock {
+                index,
+                new_seals: 1..,
+                ..
+            } => {
+                made_ms.insert(index, event.at_ms);
+            }
+            EventKind::Certified(index, _) => certified = certified.max(index),
+            _ => continue,
+        }
+        let done = made_ms.extract_if(..=certified, |_, _| true);
+        waits.extend(done.map(|(_, from_ms)| wait(from_ms, event.at_ms, false)));
+    }
+    waits.extend(made_ms.into_values().map(|from_ms| wait(from_ms, end_ms, true)));
+    waits
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AttemptResult::{Done, NoResponse, Refused};
+    use super::*;
+    use crate::support::trace::Origin;
+
+    fn event(at_ms: u64, what: EventKind) -> Event {
+        let who = Origin::World;
+        Event { at_ms, who, what }
+    }
+
+    /// The longest outage of writes with these starts, ends and results, in a run whose final checks begin at 60 s.
+    fn outage(writes: &[(u64, u64, AttemptResult)]) -> Option<Wait> {
+        let write = |(asked_ms, at_ms, heard): &(u64, u64, AttemptResult)| {
+            let attempt = Attempt {
+                key: String::new(),
+                node: 1,
+                action: "balancing.addSettlement".into(),
+                asked_ms: *asked_ms,
+                heard: heard.clone(),
+            };
+            event(*at_ms, EventKind::Attempt(attempt))
+        };
+        longest(outages(&Vec::from_iter(writes.iter().map(write)), 60_000))
+    }
+
+    #[test]
+    fn an_outage_lasts_while_clients_try_and_ends_with_any_acknowledgement() {
+        for (writes, expected) in [
+            (vec![], None),
+            (vec![(10, 900, Refused(409, String::new()))], None),
+            // Idle clients are no outage, even after a failure.
+            (
+                vec![(0, 5, Done), (30_000, 30_008, Done)],
+                Some(wait(30_000, 30_008, false)),
+            ),
+            (
+                vec![(100, 300, NoResponse), (30_000, 30_008, Done)],
+                Some(wait(100, 300, false)),
+            ),
+            (vec![(100, 300, NoResponse)], Some(wait(100, 300, false))),
+            // The pauses between retries count.
+            (
+                vec![
+                    (100, 101, NoResponse),
+                    (3_000, 3_001, NoResponse),
+                    (6_000, 6_010, Done),
+                ],
+                Some(wait(100, 6_010, false)),
+            ),
+            (
+                vec![(1_000, 1_005, Done), (0, 4_000, NoResponse), (3_990, 4_000, Done)],
+                Some(wait(1_005, 4_000, false)),
+            ),
+            // The final checks don't.
+            (
+                vec![(7_000, 61_000, Done), (61_000, 200_000, Done)],
+                Some(wait(7_000, 60_000, true)),
+            ),
+        ] {
+            assert_eq!(outage(&writes), expected, "{writes:?}");
+        }
+    }
+
+    #[test]
+    fn a_block_waits_until_any_node_has_its_certificate_or_a_later_one() {
+        let block = |index, new_seals| EventKind::NewestBlock {
+            index,
+            digest: String::new(),
+            new_seals,
+        };
+        let events = [
+            event(100, block(3, 1)),
+            event(150, block(3, 0)),
+            event(200, block(5, 2)),
+            event(900, EventKind::Certified(5, 5)),
+            event(950, EventKind::Certified(3, 5)),
+            event(1_000, block(8, 1)),
+            event(5_000, EventKind::Certified(8, 8)),
+        ];
+        assert_eq!(
+            certificate_waits(&events, 1_200),
+            [
+                wait(100, 900, false),
+                wait(200, 900, false),
+                wait(1_000, 1_200, true)
+            ]
+        );
+    }
+}

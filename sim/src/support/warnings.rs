@@ -1,0 +1,47 @@
+//! Collects the warnings and errors that the nodes log, so that a report can name the commonest.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tracing::field::Field;
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::layer::Context;
+
+use super::trace::{self, Origin};
+
+/// The modules whose warnings say nothing about the faults. A real node doesn't show openraft's either, and the other reports the
+/// forgeries that the simulator's own adversary keeps sending.
+const IGNORED: [&str; 2] = ["openraft", "gridseal_server::gateway::peer_service"];
+
+/// When each message was logged, in virtual milliseconds. Its fields, such as the peer, are left out.
+pub(crate) type Warnings = BTreeMap<String, Vec<u64>>;
+
+/// Records the log lines. Its clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Collector(Arc<Mutex<Warnings>>);
+
+impl Collector {
+    pub(crate) fn take(&self) -> Warnings {
+        std::mem::take(&mut *self.0.lock())
+    }
+}
+
+impl<S: Subscriber> tracing_subscriber::Layer<S> for Collector {
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
+        let is_ignored = |target: &&str| event.metadata().target().starts_with(target);
+        if *event.metadata().level() > Level::WARN || IGNORED.iter().any(is_ignored) {
+            return;
+        }
+        let (at_ms, Origin::Node(_)) = trace::current() else {
+            return;
+        };
+        event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
+            if field.name() == "message" {
+                let message = format!("{value:?}");
+                self.0.lock().entry(message).or_default().push(at_ms);
+            }
+        });
+    }
+}
