@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::community::Community;
+use super::repeatable::repeatable_part;
 use super::{EPOCH_EVERY_MS, FIRST_EPOCH, Options};
 use crate::env::clock::Time;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
@@ -160,7 +161,7 @@ impl Client {
             }
             if let (Ok(answer), Some((other, Ok(again)))) = (&answer, &duplicate) {
                 self.history.lock().count("sent twice at once");
-                self.record_repeat(action, &key, answer, *other, again);
+                self.record_repeat((action, &body), &key, answer, *other, again);
             }
             match answer {
                 Ok(answer) => {
@@ -288,7 +289,7 @@ impl Client {
         if outcome_of(&again) != Outcome::Unknown {
             self.history.lock().count("repeated");
         }
-        self.record_repeat(action, key, first, node, &again);
+        self.record_repeat((action, body), key, first, node, &again);
     }
 
     /// Reuses the key of a successful operation for a different request, which must be refused.
@@ -351,7 +352,14 @@ impl Client {
     }
 
     /// Records two responses to one operation. If both state an outcome, the checkers require them to be equal.
-    fn record_repeat(&self, action: &str, key: &str, first: &Response, node: u64, again: &Response) {
+    fn record_repeat(
+        &self,
+        (action, body): (&str, &Value),
+        key: &str,
+        first: &Response,
+        node: u64,
+        again: &Response,
+    ) {
         self.check_response(action, node, again);
         if outcome_of(first) == Outcome::Unknown || outcome_of(again) == Outcome::Unknown {
             return;
@@ -360,8 +368,8 @@ impl Client {
             key: key.to_owned(),
             at_ms: self.time.now_ms(),
             node,
-            first: (first.status, without_volatile_fields(&first.body)),
-            again: (again.status, without_volatile_fields(&again.body)),
+            first: (first.status, repeatable_part(action, body, &first.body)),
+            again: (again.status, repeatable_part(action, body, &again.body)),
         });
     }
 
@@ -481,21 +489,4 @@ pub(crate) fn lacks_leader(answer: &Response) -> bool {
     let error = &answer.body["error"];
     let immediate = [Removed, DiskHung];
     error["code"] == "no_leader" && immediate.iter().all(|why| error["message"] != why.to_string())
-}
-
-/// A response body without the fields that may differ between nodes that agree: the convenience token, which each node signs itself,
-/// the current time, and a contract's note, whose advice depends on that time and on what has been sealed since.
-fn without_volatile_fields(body: &Value) -> Value {
-    match body {
-        Value::Object(fields) => {
-            let kept = fields
-                .iter()
-                .filter(|(name, _)| !matches!(name.as_str(), "seal" | "now"))
-                .filter(|(name, _)| *name != "note" || !fields.contains_key("partnerId"));
-            let kept = kept.map(|(name, value)| (name.clone(), without_volatile_fields(value)));
-            Value::Object(kept.collect())
-        }
-        Value::Array(items) => items.iter().map(without_volatile_fields).collect(),
-        other => other.clone(),
-    }
 }

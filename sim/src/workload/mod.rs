@@ -20,6 +20,7 @@ mod operations;
 pub mod parties;
 mod probes;
 mod readiness;
+mod repeatable;
 pub(crate) mod rest;
 pub mod roster;
 mod services;

@@ -106,6 +106,12 @@ pub struct Order {
 }
 
 impl Order {
+    /// Whether all purchases come before the sales, whatever their priorities.
+    #[doc(hidden)]
+    pub fn has_sales_last(self) -> bool {
+        self.rules != Rules::One
+    }
+
     /// Compares two contracts. Ties are served in creation order.
     pub(crate) fn compare(self, a: &contract::Record, b: &contract::Record) -> Ordering {
         match self.rules {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::model::contract::{Delivery, Record};
+use ledger::model::contract::{Delivery, Direction, Record};
 use ledger::query::listing::Listing;
 use ledger::{Action, AssetId, Epoch, Outcome};
 use protocol::id_text::{quoted_id, shell_word};
@@ -91,7 +91,8 @@ impl Submitted {
         })
     }
 
-    /// The whole order in the change's first epoch.
+    /// The whole order in the change's first epoch. The listed contracts are as this change left them, so that a retry doesn't report a
+    /// later change as its own. The outcome doesn't record the others, which are as they are now.
     pub(super) async fn response(
         self,
         request: &ApiRequest,
@@ -111,27 +112,42 @@ impl Submitted {
         let (after, order, epoch, listed, mut date_note) = {
             let ledger = &request.ledger();
             let epoch = from.unwrap_or(ledger.epoch_now());
-            let ppas: Vec<_> = listed
+            let (ppas, recorded): (Vec<_>, Vec<_>) = listed
                 .iter()
-                .filter_map(|contract| ledger.ppa(&contract.terms.id))
-                .collect();
+                .filter_map(|contract| Some((ledger.ppa(&contract.terms.id)?, contract)))
+                .unzip();
             let undated = from.filter(|_| !self.is_dated).map(Epoch::get);
             let note = undated.and_then(|from| notes::Undated { ledger, reader, from }.order(&ppas));
-            let ages: BTreeSet<u32> = ppas.iter().map(|ppa| ppa.age()).collect();
+            let by_age: BTreeMap<u32, _> = ppas.iter().map(|ppa| ppa.age()).zip(recorded).collect();
             (
                 ledger.list_contracts_of(&self.asset),
                 ledger.order_in(epoch),
                 epoch,
-                ages,
+                by_age,
                 note,
             )
         };
         let split = self.split_pools(&after, epoch);
         let after = after.by_rank(order);
-        let items = (0..after.len()).map(|place| {
-            let ppa = after.ppa(place);
+        let mut ppas: Vec<_> = (0..after.len()).map(|place| after.ppa(place)).collect();
+        // A later order may have moved the listed contracts.
+        ppas.sort_by_key(|ppa| {
+            let sells = ppa.terms().direction == Direction::To;
+            let priority = listed.get(&ppa.age()).map(|recorded| recorded.priority);
+            (
+                order.has_sales_last() && sells,
+                priority.unwrap_or_else(|| ppa.as_of(epoch).priority),
+            )
+        });
+        let items = ppas.into_iter().map(|ppa| {
             let (mut item, id) = (wire::listed(ppa, epoch), ppa.terms().id.as_str());
-            let is_omitted = !listed.contains(&ppa.age()) && epoch.get() < ppa.lifetime().end;
+            let recorded = listed.get(&ppa.age());
+            if let Some(recorded) = recorded {
+                item.fields.status = recorded.status.as_str().into();
+                item.fields.priority = recorded.priority;
+                item.fields.balanced.0 = recorded.balanced;
+            }
+            let is_omitted = recorded.is_none() && epoch.get() < ppa.lifetime().end;
             item.note = notes::join([
                 date_note.take(),
                 is_omitted.then(|| omitted_note(id, item.fields.priority)),

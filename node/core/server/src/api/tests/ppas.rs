@@ -186,3 +186,24 @@ fn a_merit_order_answers_with_all_contracts_and_refuses_edited_terms() {
     assert_notes(&split[0], "splits the pool");
     assert_notes(&split[1], "contract.cancel contractId=sun");
 }
+
+#[test]
+fn a_retried_merit_order_reports_its_own_change_after_a_later_one() {
+    let client = trading(&Value::Null);
+    let order = |key, mol: [&str; 2]| {
+        let headers = [("content-type", "application/json"), ("idempotency-key", key)];
+        let body = json!({ "assetId": "roof", "mol": mol, "valid_from": NOW });
+        client.raw("POST", "/api/meritorder/set", &headers, body.to_string())
+    };
+    let first = order("first", ["rest", "sun"]);
+    assert_eq!(
+        (first.status, &first.body[0]["contractId"]),
+        (200, &json!("rest"))
+    );
+    assert_eq!(order("later", ["sun", "rest"]).body[0]["contractId"], "sun");
+    client.done(
+        "contract.suspend",
+        json!({ "contractId": "rest", "valid_from": NOW }),
+    );
+    assert_eq!(order("first", ["rest", "sun"]).body, first.body);
+}

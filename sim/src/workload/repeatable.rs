@@ -1,0 +1,41 @@
+//! The part of a response that a retry must repeat.
+
+use serde_json::Value;
+
+/// What the outcome of a request determines of its response.
+pub(super) fn repeatable_part(action: &str, request: &Value, response: &Value) -> Value {
+    match (action, request["mol"].as_array(), response.as_array()) {
+        ("meritorder.set", Some(listed), Some(order)) => order
+            .iter()
+            .filter(|item| listed.contains(&item["contractId"]))
+            .map(without_version)
+            .collect(),
+        _ => without_volatile_fields(response),
+    }
+}
+
+/// A merit order shows the figures of each PPA's present version, which a replacement may change between two attempts.
+fn without_version(item: &Value) -> Value {
+    let mut item = without_volatile_fields(item);
+    if let Some(fields) = item.as_object_mut() {
+        fields.retain(|name, _| !matches!(name.as_str(), "versionId" | "price" | "energy"));
+    }
+    item
+}
+
+/// A response body without the fields that may differ between nodes that agree: the convenience token, which each node signs itself,
+/// the current time, and a contract's note, whose advice depends on that time and on what has been sealed since.
+fn without_volatile_fields(body: &Value) -> Value {
+    match body {
+        Value::Object(fields) => {
+            let kept = fields
+                .iter()
+                .filter(|(name, _)| !matches!(name.as_str(), "seal" | "now"))
+                .filter(|(name, _)| *name != "note" || !fields.contains_key("partnerId"));
+            let kept = kept.map(|(name, value)| (name.clone(), without_volatile_fields(value)));
+            Value::Object(kept.collect())
+        }
+        Value::Array(items) => items.iter().map(without_volatile_fields).collect(),
+        other => other.clone(),
+    }
+}
