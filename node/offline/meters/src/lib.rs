@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | `community` | checks for an energy community's files |
 //! | `draft` | collects a file's open points in one draft layout |
+//! | `forecast` | predicts from their ends how files continue each other's counters |
 //! | `file` | detects the format and opens archives |
 //! | `table`, `formats` | read tables, and the standard formats |
 //! | `layout` | detects what a table's columns mean |
@@ -24,6 +25,7 @@ mod compat;
 mod counters;
 mod draft;
 mod file;
+mod forecast;
 mod formats;
 mod heading;
 mod input;

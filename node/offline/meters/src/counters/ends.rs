@@ -9,7 +9,7 @@ use crate::base::energy::EPOCH_SECONDS;
 /// Bounds the memory for rows in disorder. Further runs of a counter are merged, and so aren't continued within their file.
 const MOST_RUNS: usize = 50_000;
 /// The most readings of a neighbouring file that a counter sees.
-pub(super) const MOST_CONTEXT: usize = 300;
+pub(crate) const MOST_CONTEXT: usize = 300;
 
 /// The ends of consecutive readings, in order of time. Neither is empty, and each has all readings of a short run.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
 //! What is known about a file's counters besides their readings: what the user states, and how other files continue them.
 
+mod chain;
 pub(crate) mod ends;
-mod forecast;
 pub(crate) mod seams;
 
 use std::str::FromStr;

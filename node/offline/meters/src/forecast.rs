@@ -6,8 +6,8 @@ use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-use super::ends::{CounterEnds, MOST_CONTEXT};
-use super::seams::Seams;
+use crate::counters::ends::{CounterEnds, MOST_CONTEXT};
+use crate::counters::seams::Seams;
 use crate::saved::Layout;
 
 /// The lines at each end: the context, and some more for a heading and for a quarter-hour that two files share.
