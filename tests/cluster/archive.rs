@@ -48,11 +48,16 @@ fn metric(cluster: &Cluster, id: u64, name: &str) -> Option<u64> {
     line.trim().parse().ok()
 }
 
+/// The archiver yields to all other work, so on a busy machine only each of its steps has a deadline.
 fn archived(cluster: &Cluster, ids: &[u64], least: u64) {
     for &id in ids {
-        eventually(&format!("node {id} has archived {least} epochs"), SOON, || {
-            metric(cluster, id, "archived_epochs").filter(|epochs| *epochs >= least)
-        });
+        let mut done = None;
+        while done < Some(least) {
+            let what = format!("node {id} has archived {least} epochs, and not only {done:?}");
+            done = Some(eventually(&what, SOON, || {
+                metric(cluster, id, "archived_epochs").filter(|epochs| Some(*epochs) > done)
+            }));
+        }
     }
 }
 

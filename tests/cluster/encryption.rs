@@ -216,7 +216,10 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         ),
         (cluster.api(2), &[], 1, "this port serves HTTPS"),
     ] {
-        let (found, out, error) = call(&node, more);
+        // A node that stalls during the first handshake is reported as unavailable.
+        let (found, out, error) = eventually("the node answers in time", SOON, || {
+            Some(call(&node, more)).filter(|(found, ..)| *found != 3)
+        });
         assert!(
             found == code && (out + &error).contains(message),
             "{node}: {found} {error}"
