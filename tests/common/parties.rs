@@ -177,6 +177,22 @@ impl Parties {
 
     /// Likewise, with a function from a node's id and listening address to the address at which its peers reach it.
     pub fn found_behind(options: &str, flags: &[&str], expose: impl Fn(u64, &str) -> String) -> Parties {
+        Parties::found_from(&[], options, flags, expose)
+    }
+
+    /// Likewise, with these rules instead of the newest.
+    pub fn found_under(rules: u32) -> Parties {
+        Parties::found_from(&["--rules", &rules.to_string()], "", &[], |_, address| {
+            address.to_owned()
+        })
+    }
+
+    fn found_from(
+        card_flags: &[&str],
+        options: &str,
+        flags: &[&str],
+        expose: impl Fn(u64, &str) -> String,
+    ) -> Parties {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let all = [0, 1, 2].map(|place| Party::new(dir.path().join(NAMES[place]), place as u64 + 1));
         let mut cards = NAMES.map(|name| format!("../{name}.card"));
@@ -184,9 +200,10 @@ impl Parties {
         for (party, (name, file)) in all.iter().zip(NAMES.iter().zip(&cards)) {
             let bound = free_address().expect("a free port");
             let peer = expose(party.id, &bound);
-            let card = party.ok(&[
+            let arguments = [
                 "keys", "card", "--name", name, "--api", &party.api, "--peer", &peer,
-            ]);
+            ];
+            let card = party.ok(&[&arguments, card_flags].concat());
             std::fs::write(party.dir.join(file), card).expect("the card");
             addresses.push((peer, bound));
         }

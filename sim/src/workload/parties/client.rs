@@ -203,7 +203,9 @@ impl Client {
                 .and_then(|response| response.body["error"]["retry_after"].as_u64());
             response = result.ok().filter(is_definite);
             if let Some(first) = &response {
-                if first.status == 200 && self.chance(5) {
+                // A late signature of a replacement isn't logged, so no response is stored for it.
+                let may_be_late = replacement(action).is_some() && first.body["pending"].is_null();
+                if first.status == 200 && self.chance(5) && !may_be_late {
                     self.repeat(&name, &body, first).await;
                 }
                 break;
@@ -216,7 +218,7 @@ impl Client {
             key: name,
             keyed: true,
             action: SUBMIT.to_owned(),
-            body: json!({"signer": hex::encode(public(key).0)}),
+            body: json!({"signer": hex::encode(public(key).0), "replaces": replacement(action)}),
             settles: reported(action),
             asked,
             ended: self.moment(),
@@ -285,6 +287,14 @@ impl Client {
             again: comparable(&again),
         });
     }
+}
+
+/// The old and the new key of a replacement, in hexadecimal.
+fn replacement(action: &Action) -> Option<Value> {
+    let Action::ReplaceKey { old, new } = action else {
+        return None;
+    };
+    Some(json!([hex::encode(old.0), new.map(|new| hex::encode(new.0))]))
 }
 
 fn reported(action: &Action) -> Vec<Reported> {

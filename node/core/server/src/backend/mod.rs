@@ -8,6 +8,7 @@
 //! - any [`RequestError`] but [`RequestError::Unknown`] means that the action had no effect and never will;
 //! - after [`Backend::barrier`] returns, the ledger has everything that was acknowledged before the call.
 
+pub(crate) mod late_signature;
 pub(crate) mod waiters;
 
 use std::collections::{BTreeMap, BTreeSet};

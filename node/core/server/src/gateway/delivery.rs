@@ -1,5 +1,5 @@
-//! Signs an envelope and retries it until it is applied or times out. Envelopes go through the batcher; a membership change goes
-//! to the leader alone, so that its refusal can be returned.
+//! Signs an envelope and retries it until it is applied or times out. Envelopes go through the batcher; an admin action that
+//! the leader checks goes there alone, so that its refusal can be returned.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use super::batcher::{call_leader, propose_result};
 use super::offer::{NotProposed, Offer};
 use super::peer_protocol::{self, Request, Response};
 use super::{Deadlines, Gateway, membership_check};
-use crate::backend::{Backend as _, Receipt, RequestError};
+use crate::backend::{Backend as _, Receipt, RequestError, late_signature};
 use crate::keys::identity::sign_envelope;
 
 /// The number of entries by which the actors may lag before the node stops accepting writes.
@@ -108,7 +108,7 @@ impl Gateway {
                 retry_after: Duration::from_secs(1),
             });
         }
-        let until = match membership_check::is_change(&envelope.action) {
+        let until = match self.is_checked(envelope) {
             true => Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
             false => until,
         };
@@ -127,7 +127,10 @@ impl Gateway {
             let why = tokio::select! {
                 biased;
                 receipt = &mut waiter.receipt => return receipt.map_err(|_| RequestError::Unknown),
-                offered = offer => offered.err(),
+                offered = offer => match offered {
+                    Ok(Some(unlogged)) => return Ok(unlogged),
+                    offered => offered.err(),
+                },
                 () = tokio::time::sleep_until(until.last) => return Err(RequestError::Unknown),
             };
             // After an attempt with an unknown outcome, a later rejection no longer proves that nothing was committed.
@@ -200,13 +203,45 @@ impl Gateway {
         outcome.await.unwrap_or(Err(NotProposed::Unknown))
     }
 
-    /// Offers an envelope once. `bytes` is its canonical encoding.
-    async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<(), NotProposed> {
-        match membership_check::is_change(&envelope.action) {
-            // Boxed, so that the futures of ordinary writes stay small.
-            true => Box::pin(self.send_change(envelope, bytes)).await,
-            false => self.offer(vec![bytes], Vec::new()).await,
+    fn is_checked(&self, envelope: &Envelope) -> bool {
+        membership_check::is_checked(&envelope.action, self.is_joint())
+    }
+
+    /// Reads are private in exactly the jointly founded clusters.
+    fn is_joint(&self) -> bool {
+        self.inner.is_private
+    }
+
+    /// Offers an envelope once, or returns its receipt if it must stay out of the log. `bytes` is its canonical encoding.
+    async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<Option<Receipt>, NotProposed> {
+        if !self.is_checked(envelope) {
+            return self.offer(vec![bytes], Vec::new()).await.map(|()| None);
         }
+        // Boxed, so that the futures of ordinary writes stay small.
+        Box::pin(async {
+            match self.receipt_if_late(envelope).await? {
+                None => self.send_change(envelope, bytes).await.map(|()| None),
+                late => Ok(late),
+            }
+        })
+        .await
+    }
+
+    /// The receipt of an admin's signature that can change nothing, according to the up-to-date ledger.
+    async fn receipt_if_late(&self, envelope: &Envelope) -> Result<Option<Receipt>, NotProposed> {
+        // If this node's ledger is behind, the leader notices.
+        if late_signature::outcome(&*self.read_ledger().await, envelope).is_none() {
+            return Ok(None);
+        }
+        self.barrier().await.map_err(|_| NotProposed::NoLeader)?;
+        let ledger = self.read_ledger().await;
+        Ok(late_signature::outcome(&ledger, envelope).map(|outcome| Receipt {
+            index: ledger.applied().unwrap_or(0),
+            position: 0,
+            outcome,
+            duplicate: false,
+            now: ledger.now(),
+        }))
     }
 
     async fn send_change(&self, envelope: &Envelope, bytes: Bytes) -> Result<(), NotProposed> {

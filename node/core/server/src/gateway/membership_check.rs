@@ -13,7 +13,7 @@ use raft::{Replica, Status};
 
 use super::offer::NotProposed;
 use super::peer_prober;
-use crate::backend::ChangeRefusal;
+use crate::backend::{ChangeRefusal, late_signature};
 use crate::base::config::check_address;
 use crate::runtime::status;
 
@@ -24,11 +24,16 @@ const ROLL_CALL: Duration = Duration::from_secs(2);
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Whether an action changes members or their keys.
-pub(super) fn is_change(action: &Action) -> bool {
+fn is_change(action: &Action) -> bool {
     matches!(
         action,
         Action::RegisterNode { .. } | Action::PromoteNode { .. } | Action::RevokeNode { .. }
     )
+}
+
+/// Whether an action goes to the leader alone, which checks it before the log.
+pub(super) fn is_checked(action: &Action, is_joint: bool) -> bool {
+    is_change(action) || (is_joint && late_signature::needs_check(action))
 }
 
 /// Whether more than half of `voters` are among `responding`.
@@ -75,6 +80,10 @@ pub(super) async fn check_as_leader(
         !matches!(verdict(responding), Err(ChangeRefusal::NoMajorityLeft { .. }))
     };
     let responding = roll_call(replica, enough).await.ok_or(NotProposed::NoLeader)?;
+    // The sender finds the outcome in its own ledger when it tries again.
+    if late_signature::outcome(&status::read(ledger), envelope).is_some() {
+        return Err(NotProposed::Busy);
+    }
     verdict(&responding).map_err(NotProposed::Refused)
 }
 
@@ -84,6 +93,9 @@ pub(super) async fn check_as_follower(
     ledger: &RwLock<Ledger>,
     envelope: &Envelope,
 ) -> Result<(), NotProposed> {
+    if !is_change(&envelope.action) {
+        return Ok(());
+    }
     let Status { id, addrs, .. } = replica.status();
     let answers = addrs.into_keys().map(|node| async move {
         (node == id || peer_prober::probe(replica, node).await.is_ok()).then_some(node)
@@ -106,6 +118,7 @@ fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) ->
         {
             false
         }
+        Action::PromoteNode { node } if has_signed_admission(ledger, envelope, *node) => voters.insert(*node),
         Action::RegisterNode { node, peer: None, .. } | Action::PromoteNode { node } if !is_member(node) => {
             return Err(ChangeRefusal::UnknownNode { node: *node });
         }
@@ -132,6 +145,14 @@ fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) ->
         });
     }
     Ok(())
+}
+
+/// Whether the envelope's signer waits for other admins to add this node, and may therefore sign its promotion too.
+fn has_signed_admission(ledger: &Ledger, envelope: &Envelope, node: NodeId) -> bool {
+    ledger.pending_actions().any(|(_, pending, _)| {
+        matches!(pending.action(), Action::RegisterNode { node: added, peer: Some(_), .. } if *added == node)
+            && pending.signers().any(|signer| *signer == envelope.signer)
+    })
 }
 
 #[cfg(test)]

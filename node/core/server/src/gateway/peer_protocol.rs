@@ -21,7 +21,7 @@ pub(crate) enum Request {
     },
     /// Requests a read point: an index that, once applied, reflects every write acknowledged before this request.
     ReadPoint,
-    /// Check and propose this `ledger::Envelope` with a membership change. Builds without the check answer `Malformed`.
+    /// Check and propose this `ledger::Envelope` with an admin action. Builds without a check of it answer `Malformed`.
     ChangeMembers(Bytes),
     /// Asks any voter to assemble this bill and sign its reference. Builds without bills answer `Malformed`.
     ConfirmBill(Query),

@@ -32,8 +32,9 @@ pub(crate) struct PeerService {
     replica: Arc<OnceLock<Replica>>,
     pub(crate) prober: Arc<PeerProber>,
     pub(super) callers: Callers,
-    /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
-    changing: Mutex<()>,
+    /// Held from the check of an admin action until it is applied: two may each be harmless, and together stop the cluster or open a
+    /// needless request. If the caller gives up meanwhile, this keeps the batcher's outstanding answer.
+    changing: Mutex<Option<Answer>>,
     /// Confirms bills, once the node has started.
     pub(super) gateway: OnceLock<Weak<Inner>>,
     /// Limits the bills that are assembled for peers at once.
@@ -45,10 +46,12 @@ pub(crate) struct PeerService {
     pub(super) checkpoints: Arc<Checkpoints>,
 }
 
+type Answer = oneshot::Receiver<Result<(), NotProposed>>;
+
 /// The leader's handling of an envelope from a peer.
 enum Intake {
     Propose,
-    /// A membership change, from a build that forwards those like anything else.
+    /// An admin action that needs the leader's check. Older builds forward those like anything else.
     Check(Box<Envelope>),
     LeaveOut,
     /// Respond with `Busy`, because a member may be unable to decode the envelope. The sender's view or this node's is outdated.
@@ -70,7 +73,7 @@ impl PeerService {
             replica,
             prober,
             callers: Callers::default(),
-            changing: Mutex::new(()),
+            changing: Mutex::new(None),
             gateway: OnceLock::new(),
             confirming: Semaphore::new(2),
             billing: Semaphore::new(2),
@@ -104,7 +107,8 @@ impl PeerService {
         if self.prober.check_readable(&envelope.action).is_err() {
             return Some(Intake::Defer);
         }
-        Some(match membership_check::is_change(&envelope.action) {
+        let is_joint = ledger.access().is_joint();
+        Some(match membership_check::is_checked(&envelope.action, is_joint) {
             true => Intake::Check(Box::new(envelope)),
             false => Intake::Propose,
         })
@@ -150,6 +154,11 @@ impl PeerService {
 
     /// Offers to this node's batcher, which proposes it or refuses, and never passes it on.
     async fn offer(&self, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Result<(), NotProposed> {
+        let outcome = self.enqueue(envelopes, attestations)?;
+        outcome.await.unwrap_or(Err(NotProposed::Unknown))
+    }
+
+    fn enqueue(&self, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Result<Answer, NotProposed> {
         let (answer, outcome) = oneshot::channel();
         let offer = Offer {
             envelopes,
@@ -159,19 +168,26 @@ impl PeerService {
         };
         // Report a full queue at once instead of waiting, because the sender has its own queue.
         self.offers.try_send(offer).map_err(|_| NotProposed::Busy)?;
-        outcome.await.unwrap_or(Err(NotProposed::Unknown))
+        Ok(outcome)
     }
 
-    /// On the leader: checks a membership change and proposes it. Every change passes here, whichever node a client gave it to.
+    /// On the leader: checks an admin action and proposes it. Every one that needs a check passes here, whichever node a client gave it to.
     pub(super) async fn change_members(&self, envelope: &Envelope) -> Result<(), NotProposed> {
         let replica = self.replica.get().ok_or(NotProposed::NoLeader)?;
-        let _turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
+        let mut turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
+        if let Some(abandoned) = turn.as_mut() {
+            let _ = abandoned.await;
+            *turn = None;
+        }
         let checked = membership_check::check_as_leader(replica, self.view.ledger(), envelope).await;
         if let Err(NotProposed::Refused(refusal)) = &checked {
             tracing::warn!(%refusal, "refused a membership change");
         }
         checked?;
-        self.offer(vec![envelope.to_bytes().into()], Vec::new()).await
+        let answer = self.enqueue(vec![envelope.to_bytes().into()], Vec::new())?;
+        let outcome = turn.insert(answer).await;
+        *turn = None;
+        outcome.unwrap_or(Err(NotProposed::Unknown))
     }
 
     async fn read_point(&self) -> Response {

@@ -50,7 +50,7 @@ pub struct WaitingAction {
     /// The epoch from which the action applies even without the missing signatures.
     #[serde(rename = "deferredUntil", skip_serializing_if = "Option::is_none")]
     pub deferred_until: Option<u64>,
-    /// For a change of a contract: what a third party needs to know of that contract, which excludes its price.
+    /// For a change of a contract: what a third party needs to know of that contract, which excludes its price. For an admin action: a warning if it is already in force.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
 }

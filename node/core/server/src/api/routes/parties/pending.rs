@@ -17,11 +17,15 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::{Part, Reader};
 use crate::api::wire;
 use crate::api::wire::summary::{summary, summary_epochs};
+use crate::backend::late_signature::is_leftover;
 use crate::base::id_text::quoted_id;
 use crate::keys::identity::key_x;
 
 /// The maximum size in bytes of an action whose encoding is included in a list.
 const LISTED_BYTES: usize = 4096;
+
+const LEFTOVER: &str = "This is already in force. Its signers should withdraw the request, because it could undo a later change with \
+                        fewer new signatures than a majority; `gridseal pending --signed` shows them how.";
 
 pub(crate) const ROUTES: &[Route] =
     &[
@@ -145,7 +149,8 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             values: values.clone(),
             deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
             about: about(&ledger, pending.action())
-                .filter(|_| reader.passes(&ledger, |key| awaits(&ledger, key, pending, missing))),
+                .filter(|_| reader.passes(&ledger, |key| awaits(&ledger, key, pending, missing)))
+                .or_else(|| is_leftover(&ledger, pending.action()).then(|| LEFTOVER.to_owned())),
             signers: pending.signers().map(key_x).collect(),
             missing: missing.into(),
             expires: pending.expires().get(),

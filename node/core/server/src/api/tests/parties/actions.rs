@@ -447,3 +447,29 @@ fn every_action_gives_the_expected_result_for_every_key() {
         }
     }
 }
+
+/// This backend has no leader's check, like release 0.6.0.
+#[test]
+fn a_request_that_a_late_signature_has_opened_is_pointed_out() {
+    let client = Client::joint();
+    let rule = |approvals| Action::SetAuditRule {
+        asset: id("coop/roof"),
+        approvals,
+        auditors: [Stranger.public()].into(),
+    };
+    let note = || {
+        let listed = client.read_as(Admin, "access.pending", &serde_json::json!({"signed": true}));
+        let actions = listed.body["actions"].as_array().expect("a list").clone();
+        let request = actions
+            .into_iter()
+            .find(|action| action["digest"] == rule(0).digest().to_string());
+        request.expect("it is pending")["about"]
+            .as_str()
+            .map(str::to_owned)
+    };
+    client.by_admins(rule(0));
+    client.must(&Admin.key(), rule(0));
+    assert!(note().is_some_and(|note| note.contains("already in force")));
+    client.by_admins(rule(1));
+    assert_eq!(note(), None);
+}
