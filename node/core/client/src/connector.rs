@@ -1,7 +1,8 @@
 //! Opens connections to a node's API, with TLS for `https://` addresses.
 
+use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -11,7 +12,7 @@ use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -20,28 +21,41 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use crate::address::split_scheme;
-use crate::https::{certificates, provider};
+use crate::https::certificates;
+use crate::verifier::client_config;
 
 /// The timeout for opening a connection, and separately for its TLS handshake.
 pub(crate) const CONNECT: Duration = Duration::from_secs(5);
 
-/// The certificates that this process trusts besides the system's, and the TLS configuration, which is built on first use.
-static TRUST: Mutex<(RootCertStore, Option<Arc<ClientConfig>>)> =
-    Mutex::new((RootCertStore { roots: Vec::new() }, None));
+/// Certificates by the file that they come from.
+type Trusted = BTreeMap<PathBuf, Vec<CertificateDer<'static>>>;
 
-/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's.
+/// The certificates that this process trusts besides the system's, and the TLS configuration, which is built on first use.
+static TRUST: Mutex<(Trusted, Option<Arc<ClientConfig>>)> = Mutex::new((BTreeMap::new(), None));
+
+/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's. They replace those of an
+/// earlier call with the same path. A certificate that is not a CA's vouches only for itself.
 ///
 /// # Errors
 /// The file can't be read, or holds no valid certificate.
 pub fn trust_ca_file(path: &Path) -> Result<(), String> {
-    let mut named = RootCertStore::empty();
-    for certificate in certificates(path)? {
-        let added = named.add(certificate);
+    trust(path, certificates(path)?)
+}
+
+/// Like [`trust_ca_file`], for certificates that were read from a file of another format.
+///
+/// # Errors
+/// A certificate is invalid.
+pub fn trust(path: &Path, certificates: Vec<CertificateDer<'static>>) -> Result<(), String> {
+    for certificate in &certificates {
+        let added = RootCertStore::empty().add(certificate.clone());
         added.map_err(|error| format!("{}: {error}", path.display()))?;
     }
-    let (roots, config) = &mut *TRUST.lock();
-    roots.extend(named.roots);
-    *config = None;
+    let (trusted, config) = &mut *TRUST.lock();
+    if trusted.get(path) != Some(&certificates) {
+        trusted.insert(path.to_owned(), certificates);
+        *config = None;
+    }
     Ok(())
 }
 
@@ -50,13 +64,9 @@ fn config() -> io::Result<Arc<ClientConfig>> {
     if let Some(config) = config {
         return Ok(Arc::clone(config));
     }
-    let mut roots = named.clone();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let made = ClientConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()
-        .map_err(io::Error::other)?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let mut trusted = rustls_native_certs::load_native_certs().certs;
+    trusted.extend(named.values().flatten().cloned());
+    let made = client_config(trusted).map_err(io::Error::other)?;
     Ok(Arc::clone(config.insert(Arc::new(made))))
 }
 
@@ -88,7 +98,8 @@ fn explain(error: io::Error) -> io::Error {
     use rustls::Error::{InvalidCertificate, InvalidMessage};
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
-            "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file"
+            "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file. \
+             If the node has a new card, run `gridseal member add` with it"
         }
         Some(InvalidCertificate(CertificateError::Other(other)))
             if matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) =>

@@ -54,6 +54,8 @@
 #[doc(hidden)]
 pub mod address;
 mod attempt;
+#[doc(hidden)]
+pub mod certificate;
 mod compat;
 mod connector;
 mod credentials;
@@ -75,6 +77,8 @@ pub mod stream;
 #[cfg(test)]
 mod tests;
 mod typed;
+#[doc(hidden)]
+pub mod verifier;
 
 use std::time::Duration;
 
@@ -82,7 +86,7 @@ use http_body_util::Full;
 
 pub use connector::trust_ca_file;
 #[doc(hidden)]
-pub use connector::{Socket, connect};
+pub use connector::{Socket, connect, trust};
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;

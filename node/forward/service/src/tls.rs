@@ -3,9 +3,9 @@
 use std::io;
 use std::sync::Arc;
 
-use gridseal_client::https;
+use gridseal_client::{https, verifier};
+use rustls::CertificateError;
 use rustls::pki_types::ServerName;
-use rustls::{CertificateError, ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -17,7 +17,7 @@ use crate::error::Error;
 #[derive(Debug, thiserror::Error)]
 #[error(
     "its certificate is refused, because {why}. It must be of version 3, have the host in its subjectAltName and \
-     basicConstraints=CA:FALSE, and be in the file `ca` or be signed by one that is. This makes such a certificate: \
+     basicConstraints=CA:FALSE, and be in the file `ca` or be signed by a CA that is. This makes such a certificate: \
      `openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=broker -addext subjectAltName={name} \
      -addext basicConstraints=CA:FALSE -keyout broker.key -out broker.crt`"
 )]
@@ -28,15 +28,12 @@ struct Refused {
 }
 
 pub(crate) fn connector(broker: &Broker) -> Result<TlsConnector, Error> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(match &broker.ca {
+    let trusted = match &broker.ca {
         Some(path) => https::certificates(path).map_err(Error::Config)?,
         None => rustls_native_certs::load_native_certs().certs,
-    });
-    let builder =
-        ClientConfig::builder_with_provider(https::provider()).with_safe_default_protocol_versions();
-    let builder = builder.map_err(|error| Error::Config(format!("TLS: {error}")))?;
-    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()).into())
+    };
+    let config = verifier::client_config(trusted).map_err(|error| Error::Config(format!("TLS: {error}")))?;
+    Ok(Arc::new(config).into())
 }
 
 pub(crate) async fn connect(

@@ -1,5 +1,6 @@
 //! Tests of the client against mock nodes and proxies.
 
+mod certificates;
 mod outcomes;
 mod transport;
 mod typed;
