@@ -16,6 +16,7 @@
 
 mod command;
 mod expected;
+mod hosts;
 mod page;
 mod shell;
 mod toml_examples;
@@ -109,6 +110,23 @@ fn gate_the_drill_of_backup_and_recovery_runs() {
 fn three_parties_get_from_nothing_to_a_verified_bill() {
     // Only its free ports and its folder are used.
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/parties.md"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
+    let mut guide = hosts::on_one_machine(&Page::read("docs/cluster/sites.md"));
+    // The other guide continues with one folder for each party, in which the grid operator has its new host.
+    guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
+    let parties = Page::read("docs/cluster/parties.md")
+        .text
+        .replace("nodes [1, 2, 3]", "nodes [1, 2, 4, 5]");
+    guide.text += parties
+        .split_once("## 2. Grant roles")
+        .expect("its second step")
+        .1;
+    Shell::new(&Plan::nodes(1).prepare()).run_drill(&guide);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod clients;
 mod community_page;
 mod consent;
 mod founding;
+mod hosts;
 mod late_signatures;
 mod market;
 mod reads;

@@ -48,6 +48,11 @@ fn a_dead_voter_is_reported_without_asking_it_and_its_admin_key_is_named() {
         out.contains(&format!("old={}", key_x(&public(&grid.admin())))),
         "{out}"
     );
+
+    // The last voter alone can't endorse the change.
+    coop.ok(&["member", "remove", "--id", "2"]);
+    let (code, _, error) = factory.run(&["member", "remove", "--id", "2"]);
+    assert!(code == 0 && error.contains("gridseal member endorse"), "{error}");
 }
 
 #[test]

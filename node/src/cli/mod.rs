@@ -243,7 +243,8 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     let command = cli.command.unwrap_or(Command::Up(cli.up));
     let written = match &command {
         Command::Up(up) => vec![up.place.data.clone()],
-        Command::Node(node) => vec![node.directory()],
+        Command::Node(node) => node.written_paths(),
+        Command::Member(member) => member.written_paths(),
         Command::Keys(keys) => keys.written_paths(),
         Command::Recover(recover) => vec![recover.place.data.clone()],
         _ => Vec::new(),

@@ -1,46 +1,23 @@
-//! `gridseal keys card` and `keys genesis`: several parties found a cluster, and no secret leaves its machine.
+//! `gridseal keys genesis`: several parties found a cluster, and no secret leaves its machine.
 
-use std::fs;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, NodeId};
 
-use crate::cli::support::fixed_settings;
 use crate::cli::support::local_nodes::at;
+use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::program_name::as_called;
+use crate::cli::support::{cards, fixed_settings};
 use crate::cli::{ClusterPaths, Failure, table};
 use server::base::config::Cluster;
-use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity::card::{Card, Founders};
-use server::keys::identity::{self, key_x, os_entropy};
+use server::keys::identity::card::{Card, Founders, SignedCard};
+use server::keys::identity::{self, key_x};
 use server::{errln, outln};
 
-/// The maximum number of bytes read from a card's file. Valid cards are much shorter.
-const MOST_BYTES: u64 = 16 << 10;
 /// The default length of an epoch.
 const EPOCH_SECONDS: u64 = 900;
-
-#[derive(Debug, Args)]
-pub(super) struct MakeCard {
-    /// What the other parties call you.
-    #[arg(long)]
-    name: String,
-    /// Where clients reach your node.
-    #[arg(long, value_name = "HOST:PORT")]
-    api: String,
-    /// Where the other nodes reach it.
-    #[arg(long, value_name = "HOST:PORT")]
-    peer: String,
-    /// The rules to found the cluster with. If the cards differ, the oldest rules apply.
-    #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(2..=i64::from(NEWEST)))]
-    rules: u32,
-    /// The directory for your secret keys.
-    #[arg(long, value_name = "DIR", default_value = "data")]
-    pub(super) data: PathBuf,
-}
 
 #[derive(Debug, Args)]
 pub(super) struct MakeGenesis {
@@ -60,52 +37,6 @@ pub(super) struct MakeGenesis {
     pub(super) place: ClusterPaths,
 }
 
-/// Where the node's key is stored until the genesis gives the node its id.
-fn unnumbered_key_path(data: &Path) -> PathBuf {
-    data.join("node.key")
-}
-
-impl MakeCard {
-    pub(super) fn run(self) -> Result<(), Failure> {
-        if identity::genesis_path(&self.data).exists() {
-            return Err(at(&self.data)(
-                "already belongs to a cluster; name a new directory with --data",
-            ));
-        }
-        let issue = |keys| {
-            Card::issue_with_rules(
-                &self.name,
-                (&self.api, &self.peer),
-                SystemClock.now(),
-                keys,
-                self.rules,
-            )
-            .map_err(Failure::Usage)
-        };
-        // Validate a trial card with dummy keys first, so that invalid arguments leave no key files behind.
-        let [node, admin] = [1, 2].map(|seed| ed25519_dalek::SigningKey::from_bytes(&[seed; 32]));
-        let trial = Card::parse(&issue([&node, &admin])?).map_err(Failure::Usage)?;
-        if trial.api == trial.peer {
-            return Err(Failure::Usage("--api and --peer need different ports".to_owned()));
-        }
-        let trial = Founders::new(vec![trial]).map_err(Failure::Usage)?;
-        Cluster::parse("--api and --peer", &trial.cluster_file(1000))
-            .map_err(|error| Failure::Usage(format!("--api or --peer: {}", error.message)))?;
-
-        let node_path = node_keys(&self.data)
-            .next()
-            .unwrap_or_else(|| unnumbered_key_path(&self.data));
-        let node = identity::ensure_key(&node_path, &mut os_entropy)?;
-        let admin = identity::ensure_key(&identity::admin_key_path(&self.data), &mut os_entropy)?;
-        outln!("{}", issue([&node, &admin])?);
-        errln!(
-            "Send this card to the other parties. Your secret keys stay in {}.",
-            self.data.display()
-        );
-        Ok(())
-    }
-}
-
 impl MakeGenesis {
     pub(super) fn cluster_file(&self) -> PathBuf {
         self.place
@@ -115,11 +46,15 @@ impl MakeGenesis {
     }
 
     pub(super) fn run(self) -> Result<(), Failure> {
-        let (cards, named): (Vec<Card>, Vec<u32>) = self
+        let signed: Vec<SignedCard> = self
             .cards
             .iter()
-            .map(|path| read_card(path))
+            .map(|path| cards::read(path))
             .collect::<Result<_, _>>()?;
+        let (cards, named): (Vec<Card>, Vec<u32>) = signed
+            .iter()
+            .map(|signed| (signed.card.clone(), signed.rules))
+            .unzip();
         let rules = named.iter().copied().min().unwrap_or(NEWEST);
         if named.iter().any(|other| *other != rules) {
             let oldest = cards.iter().zip(&named).filter(|(_, named)| **named == rules);
@@ -157,25 +92,28 @@ impl MakeGenesis {
         }
         let own = own_node(data, &founders)?;
 
-        if let Some((id, path)) = &own {
-            let numbered = identity::node_key_path(data, *id);
-            if numbered.exists() && identity::read_key(&numbered)? != identity::read_key(path)? {
-                return Err(at(&numbered)(format!(
-                    "holds another key than your card's, which is in {}; move away the one that you don't use",
-                    path.display()
-                )));
+        let mut files = match file.exists() {
+            true => MemberFiles::read(&file)?,
+            false => MemberFiles::new(&file, text),
+        };
+        for (id, card) in founders.iter() {
+            let Some(signed) = signed.iter().find(|signed| signed.card == *card) else {
+                continue;
+            };
+            cards::warn_of_addresses(signed, &cluster.nodes);
+            if !founded && own.as_ref().is_some_and(|(own, _)| *own == id) {
+                cards::check_own_certificate(data, signed)?;
             }
-            identity::create_private_dir(&identity::node_dir(data, *id)).map_err(at(data))?;
-            fs::rename(path, &numbered).map_err(at(path))?;
-            fs::File::open(identity::node_dir(data, *id))
-                .and_then(|dir| dir.sync_all())
-                // Undo the rename, so that a retry repeats it. After a failed fsync, a second one may succeed without writing anything.
-                .inspect_err(|_| drop(fs::rename(&numbered, path)))
-                .map_err(at(data))?;
+            // Since the founding, certificates may have been renewed.
+            if signed.certificate.is_some() && !(founded && file.exists()) {
+                files.put(id, signed, "")?;
+            }
         }
-        if !file.exists() {
-            fs::write(&file, text).map_err(at(&file))?;
+
+        if let Some((id, path)) = &own {
+            cards::number_key(data, path, *id)?;
         }
+        files.write()?;
         if !founded {
             identity::write_genesis(data, &genesis)?;
             errln!("{}", fixed_settings::notice(&genesis));
@@ -193,29 +131,9 @@ impl MakeGenesis {
     }
 }
 
-fn read_card(path: &Path) -> Result<(Card, u32), Failure> {
-    let mut text = String::new();
-    let read = fs::File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_string(&mut text));
-    read.map_err(at(path))?;
-    Card::parse_with_rules(&text).map_err(at(path))
-}
-
-/// The node keys in a data directory: a new one, or one that an earlier attempt has moved to `node-<id>/`.
-fn node_keys(data: &Path) -> impl Iterator<Item = PathBuf> {
-    let numbered = fs::read_dir(data)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path().join("node.key"));
-    [unnumbered_key_path(data)]
-        .into_iter()
-        .chain(numbered)
-        .filter(|path| path.is_file())
-}
-
 /// This party's node and its key file. `None` for somebody without a node, such as a customer who only wants the genesis.
 fn own_node(data: &Path, founders: &Founders) -> Result<Option<(NodeId, PathBuf)>, Failure> {
-    let Some(path) = node_keys(data).next() else {
+    let Some(path) = cards::node_key(data) else {
         return Ok(None);
     };
     let node_key = identity::public(&identity::read_key(&path)?);
@@ -247,12 +165,14 @@ fn report(founders: &Founders, genesis: &Genesis, own: Option<NodeId>) {
         "{}",
         table::render(&["node", "party", "api", "peer", "admin key"], &[true], &rows)
     );
-    outln!("\nFingerprint: {}", fingerprint(genesis));
+    outln!("\nFingerprint: {}", cards::fingerprint(genesis));
     outln!("Compare it with every other party, by phone or in person, before you start or trust a node.");
     match own {
         Some(id) => outln!(
             "{}",
-            as_called(&format!("Start your node with: gridseal node --id {id}"))
+            as_called(&format!(
+                "Start your node, which is node {id}, with: gridseal node"
+            ))
         ),
         None => outln!(
             "This directory has no node's key, so it can call the cluster and verify its bills, but runs no node."
@@ -263,9 +183,4 @@ fn report(founders: &Founders, genesis: &Genesis, own: Option<NodeId>) {
             "With fewer than three parties, the cluster stops whenever one node does, and no lost admin key can be replaced."
         );
     }
-}
-
-/// The cluster's id in groups that can be read aloud.
-pub(super) fn fingerprint(genesis: &Genesis) -> String {
-    Vec::from_iter(genesis.cluster().0.chunks(4).map(hex::encode)).join(" ")
 }

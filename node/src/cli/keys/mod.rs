@@ -1,5 +1,6 @@
 //! `gridseal keys`: creates a cluster's identity or a node's key, and shows public keys.
 
+mod card;
 mod founding;
 
 use std::path::PathBuf;
@@ -15,7 +16,7 @@ use serde_json::json;
 
 use super::rules::FirstRules;
 use super::support::program_name::as_called;
-use super::support::{client, cluster_file, fixed_settings};
+use super::support::{cards, client, cluster_file, fixed_settings, member_files};
 use super::{ClusterPaths, Failure, table, verify};
 use server::client::Client;
 use server::keys::identity::{self, key_x, os_entropy};
@@ -43,9 +44,9 @@ enum Action {
     /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
     /// One machine creates all keys, so parties that don't trust each other use `keys card` and `keys genesis` instead.
     Init(Init),
-    /// Found a cluster with other parties, step 1: create your node key and admin key, and print your public card.
-    Card(founding::MakeCard),
-    /// Step 2: make genesis.json and cluster.toml from all parties' cards, and print the fingerprint to compare. Every party gets the
+    /// Found or join a cluster with other parties, step 1: create your secret keys, and print your public card.
+    Card(card::MakeCard),
+    /// Step 2: make genesis.json, cluster.toml and certificates.pem from all parties' cards, and print the fingerprint to compare. Every party gets the
     /// same files.
     Genesis(founding::MakeGenesis),
     /// Show the public keys in the genesis; --jwks prints the founders' as a JWK set. For the current voters, use `keys voters`.
@@ -136,8 +137,12 @@ impl Keys {
     pub(super) fn written_paths(&self) -> Vec<PathBuf> {
         match &self.action {
             Action::Init(init) => vec![init.place.data.clone()],
-            Action::Card(card) => vec![card.data.clone()],
-            Action::Genesis(genesis) => vec![genesis.place.data.clone(), genesis.cluster_file()],
+            Action::Card(card) => card.written_paths(),
+            Action::Genesis(genesis) => [
+                vec![genesis.place.data.clone()],
+                member_files::paths(&genesis.cluster_file()),
+            ]
+            .concat(),
             // A key outside a data directory remains owned by the user who created it, not by the node's user.
             Action::New(NewKey { file: Some(file), .. }) => {
                 let is_in_data = file
@@ -290,7 +295,7 @@ impl Show {
         if genesis.is_joint() {
             outln!(
                 "founded jointly, with the fingerprint {}",
-                founding::fingerprint(&genesis)
+                cards::fingerprint(&genesis)
             );
         }
         outln!(

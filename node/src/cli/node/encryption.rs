@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use crate::cli::Failure;
 use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use server::keys::https::HttpsIdentity;
+use server::keys::identity::host_certificate::https_files;
 use server::keys::identity::{Identity, earlier_key_paths, load_generation_keys, node_key_path, read_key};
 use server::start::Encryption;
 
@@ -47,6 +48,11 @@ impl EncryptionFlags {
         let named = self.https_cert.clone().zip(self.https_key.clone());
         let files = named.map(|(cert, key)| HttpsFiles { cert, key });
         let files = files.or(tls.https.remove(&identity.node));
+        let is_https = cluster
+            .node(identity.node)
+            .is_some_and(|member| split_scheme(&member.api).0);
+        let files =
+            files.or_else(|| Some(https_files(data)).filter(|generated| is_https && generated.key.exists()));
         if let Some(member) = cluster.node(identity.node) {
             let checked = check_scheme(member, files.is_some());
             checked.map_err(|why| Failure::Usage(format!("{}: {why}", cluster.source)))?;

@@ -1,4 +1,4 @@
-//! Reports the machine's state and new members' addresses to the node, and reloads its certificates on SIGHUP.
+//! Reports the machine's state and members' new addresses to the node, and reloads its certificates.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -8,9 +8,9 @@ use std::time::Duration;
 use tokio::signal::unix::Signal;
 use tokio::time::timeout;
 
+use super::file_monitor::{MemberMonitor, Watched};
 use super::log_queue::LogQueue;
-use super::{new_members, resources};
-use crate::cli::support::cluster_file;
+use super::resources;
 use server::base::config::HttpsFiles;
 use server::base::seams::{Clock as _, SystemClock};
 use server::gateway::Gateway;
@@ -20,9 +20,9 @@ const EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct HostMonitor {
     pub(super) directory: PathBuf,
-    pub(super) cluster_file: Option<PathBuf>,
-    /// The nodes whose addresses have been read from the cluster file.
-    pub(super) listed: Vec<ledger::NodeId>,
+    pub(super) members: MemberMonitor,
+    /// The certificate of the node's card. An operator's own is in two files, so only SIGHUP says when both are complete.
+    pub(super) generated: Watched,
     pub(super) https: Option<(HttpsIdentity, HttpsFiles)>,
     /// The address at which clients reach the node.
     pub(super) api: Option<String>,
@@ -44,8 +44,11 @@ impl HostMonitor {
                 .and_then(|(https, _)| Some(https.expires()?.get()));
             host.dropped_log_lines = self.log.dropped();
             gateway.report_host(host, SystemClock.now());
-            new_members::look_up(gateway, self.cluster_file.clone(), &mut self.listed).await;
+            self.members.update(gateway).await;
             if timeout(EVERY, self.hangup.recv()).await.is_ok() {
+                self.reload();
+                self.members.read().await;
+            } else if self.generated.has_changed().await {
                 self.reload();
             }
         }
@@ -63,11 +66,6 @@ impl HostMonitor {
                 "can't reload the HTTPS certificate; the previous one stays in use"
             ),
             None => tracing::info!("got SIGHUP; this node has no HTTPS certificate to reload"),
-        }
-        if let Some(file) = &self.cluster_file
-            && let Err(why) = cluster_file::find(Some(file))
-        {
-            tracing::error!(%why, "can't reload tls.ca");
         }
     }
 }

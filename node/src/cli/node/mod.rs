@@ -3,10 +3,11 @@
 mod disk_location;
 mod encryption;
 mod fd_reserve;
+mod file_monitor;
 mod host_monitor;
+mod join;
 mod log_filter;
 mod log_queue;
-mod new_members;
 mod resources;
 
 use std::path::{Path, PathBuf};
@@ -22,16 +23,19 @@ use tracing_subscriber::EnvFilter;
 
 use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
+use self::file_monitor::{MemberMonitor, Watched};
 use self::host_monitor::HostMonitor;
+use self::join::Join;
 use self::log_queue::LogQueue;
 use super::support::program_name::quoted;
-use super::support::{cluster_file, ownership};
+use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
 use server::base::config::Actors;
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
+use server::keys::identity::host_certificate;
 use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
 use server::start::{Home, NodeConfig, StartError, start_encrypted};
 
@@ -48,9 +52,14 @@ const LAST_LINES: Duration = Duration::from_secs(2);
 pub(super) struct Node {
     #[command(flatten)]
     place: ClusterPaths,
-    /// This node's id in the cluster file.
-    #[arg(long, value_name = "ID")]
+    /// This node's id in the cluster file; by default that of the only node whose key is in the data directory.
+    #[arg(long = "id", value_name = "ID")]
+    named_id: Option<u64>,
+    /// The id, once it has been found.
+    #[arg(skip)]
     id: u64,
+    #[command(flatten)]
+    join: Join,
     #[command(flatten)]
     encryption: EncryptionFlags,
     /// Log as JSON, one object per line.
@@ -68,12 +77,34 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// The only directory that the node writes to.
-    pub(super) fn directory(&self) -> PathBuf {
+    /// The only directory that the running node writes to.
+    fn directory(&self) -> PathBuf {
         node_dir(&self.place.data, self.id)
     }
 
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    /// The paths that the command may write.
+    pub(super) fn written_paths(&self) -> Vec<PathBuf> {
+        let mut paths = self.join.written_paths(&self.place);
+        paths.extend(self.find_id().map(|id| node_dir(&self.place.data, id)));
+        paths
+    }
+
+    fn find_id(&self) -> Result<u64, Failure> {
+        let data = &self.place.data;
+        let why = match (self.named_id, &cards::local_ids(data)[..]) {
+            (Some(id), _) | (None, &[id]) => return Ok(id),
+            (None, []) if cards::node_key(data).is_some() => {
+                "its node has no id yet; found a cluster with `gridseal keys genesis`, or join one with --join".to_owned()
+            }
+            (None, []) => "has no node's key; check the working directory and --data".to_owned(),
+            (None, ids) => format!("has the keys of the nodes {ids:?}; choose one with --id"),
+        };
+        Err(Failure::Usage(format!("{}: {why}", data.display())))
+    }
+
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        self.join.run(&self.place).await?;
+        self.id = self.find_id()?;
         let log = LogQueue::start(std::io::stderr())
             .map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
         self.log(Arc::clone(&log))?;
@@ -118,6 +149,13 @@ impl Node {
             )));
         }
         let identity = Identity::load(&self.place.data, self.id, &cluster)?;
+        for node in &cluster.nodes {
+            for warning in cards::unspecified(&format!("node {}", node.id), &node.api, &node.peer) {
+                tracing::warn!("{warning}");
+            }
+        }
+        let generated = host_certificate::https_files(&self.place.data);
+        let watched = Watched::new([generated.key.clone()]);
         let (encryption, https_files) =
             self.encryption
                 .load((&cluster, file.as_deref()), &self.place.data, &identity)?;
@@ -223,8 +261,10 @@ impl Node {
             (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
         let monitor = HostMonitor {
             directory: directory.clone(),
-            cluster_file: file,
-            listed: config.cluster.nodes.iter().map(|node| node.id).collect(),
+            members: MemberMonitor::new(file, &config.cluster),
+            generated: Some(watched)
+                .filter(|_| https_files == Some(generated))
+                .unwrap_or_default(),
             https: encryption.https.clone().zip(https_files),
             api: config.cluster.node(self.id).map(|node| node.api.clone()),
             log,
@@ -294,6 +334,12 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
                 directory.display()
             ))
         }
+        StartError::Listen { ref addr, ref source } if is_foreign(source) => {
+            unbindable(&error, "bind_api", addr)
+        }
+        StartError::Raft(raft::StartError::Listen { ref addr, ref source }) if is_foreign(source) => {
+            unbindable(&error, "bind_peer", addr)
+        }
         StartError::UnknownNode { .. }
         | StartError::MissingFounder { .. }
         | StartError::Listen { .. }
@@ -302,6 +348,20 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
         }
         _ => Failure::Broken(error.to_string()),
     }
+}
+
+/// Whether listening failed because the address isn't this host's, or its name doesn't resolve here.
+fn is_foreign(error: &std::io::Error) -> bool {
+    error.kind() == std::io::ErrorKind::AddrNotAvailable
+        || (error.raw_os_error().is_none() && error.kind() != std::io::ErrorKind::AddrInUse)
+}
+
+fn unbindable(error: &StartError, option: &str, address: &str) -> Failure {
+    let port = address.rsplit(':').next().unwrap_or_default();
+    Failure::Usage(format!(
+        "{error}. If others reach this host at an address that isn't its own, as behind NAT, set {option} = \"0.0.0.0:{port}\" in this \
+         node's [[node]] section of the cluster file. The options are bind_api for the API and bind_peer for the peers"
+    ))
 }
 
 /// Raises the file descriptor limit as far as allowed, because each client connection needs one.

@@ -322,8 +322,12 @@ impl Recover {
             );
         }
         let options = cluster_file::options(&self.place);
+        let up = match genesis.development {
+            true => format!("`gridseal up{options}`, or "),
+            false => String::new(),
+        };
         lines.push(as_called(&format!(
-            "Start the nodes (`gridseal up{options}`, or `gridseal node --id N{options}` on each machine), then take a new backup."
+            "Start the nodes ({up}`gridseal node --id N{options}` on each machine), then take a new backup."
         )));
         outln!("{}", lines.join("\n"));
     }

@@ -293,7 +293,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     for report in reports {
         match &report.status {
             Ok(status) if status.removed || status.disk_hung => {}
-            Ok(status) if !unknown_keys::of(status, &statuses(reports)).is_empty() => {}
+            Ok(status) if !problems.is_empty() && unknown_keys::explain(status, &statuses(reports)) => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if status.majority == Some(false) => {
                 let leader = statuses(reports).into_iter().find(|other| other.leads());
@@ -367,7 +367,7 @@ impl Report {
     fn unready(&self, all: &[&NodeStatus], cut_off: &[u64]) -> Option<(u64, String)> {
         let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
         let is_explained = self.is_foreign
-            || !unknown_keys::of(status, all).is_empty()
+            || unknown_keys::explain(status, all)
             || (cut_off.contains(&status.node) && !status.disk_hung);
         let reasons = match &status.missing {
             Some(missing) if !is_explained => missing.clone(),

@@ -73,7 +73,7 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
         stuck.contains(&status.node)
             && !cut_off.contains(&status.node)
             && !status.disk_hung
-            && unknown_keys::of(status, &members).is_empty()
+            && !unknown_keys::explain(status, &members)
     };
     problems.extend(
         members
@@ -180,6 +180,10 @@ fn unknown_key(status: &Status, all: &[&Status]) -> Option<Problem> {
         true => (
             format!("lacks a pinned key, and refuses node {node} because it hasn't seen that node's key registered"),
             format!("in its cluster file, add public_key = \"{key}\" to the [[node]] with id = {node}, and restart it"),
+        ),
+        false if newest.members.as_ref().is_some_and(Vec::is_empty) => (
+            format!("refuses the key {key} of node {node}, which is not the one in its genesis"),
+            format!("put the key with which the cluster was founded into node-{node}/node.key on that node's host, and restart the node"),
         ),
         false => (
             format!("refuses the key {key} of node {node}, which is neither registered nor pinned"),
@@ -398,6 +402,42 @@ mod tests {
         assert_eq!(texts(&statuses, &[3]), texts(&statuses, &[]));
         statuses[2]["unknown_keys"][0]["key"] = json!("other");
         assert!(texts(&statuses, &[]).contains("neither registered nor pinned"));
+    }
+
+    #[test]
+    fn a_wrong_key_is_named_before_the_first_election() {
+        let new = |node: u64| json!({"node": node, "leader": null, "applied": 0, "committed": 0, "voters": [], "members": []});
+        let mut statuses = [new(1), new(3)];
+        statuses[0]["unknown_keys"] = json!([{"node": 3, "key": "wrong"}]);
+        assert!(
+            texts(&statuses, &[])
+                .starts_with("Node 1 refuses the key wrong of node 3, which is not the one in its genesis")
+        );
+        let parsed = parsed(&statuses);
+        assert!(
+            parsed
+                .iter()
+                .all(|status| unknown_keys::explain(status, &Vec::from_iter(&parsed)))
+        );
+    }
+
+    #[test]
+    fn a_revoked_key_is_blamed_instead_of_the_network() {
+        let mut statuses = healthy();
+        statuses[2]["key"]["x"] = json!("old");
+        statuses[2]["applied"] = json!(4);
+        for status in &mut statuses[..2] {
+            status["members"][2]["unreachable"] = json!("refused");
+        }
+        let found = texts(&statuses, &[3]);
+        assert!(
+            found.starts_with("Node 3 signs with a key that isn't the registered one")
+                && !found.contains("network"),
+            "{found}"
+        );
+        let parsed = parsed(&statuses);
+        let separate = |pair| unknown_keys::separate(pair, &Vec::from_iter(&parsed));
+        assert!(separate([1, 3]) && !separate([1, 2]));
     }
 
     #[test]

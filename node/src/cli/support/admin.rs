@@ -52,6 +52,11 @@ impl AdminOptions {
             .unwrap_or_else(|| "data".into())
     }
 
+    /// The cluster file that a change of members updates.
+    pub(in crate::cli) fn cluster_file(&self) -> PathBuf {
+        self.cluster.clone().unwrap_or_else(|| cluster_file::HERE.into())
+    }
+
     /// Creates a client, unless all nodes refuse connections.
     pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;

@@ -10,6 +10,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use super::cluster_file;
+use super::local_nodes::is_loopback;
 use crate::cli::Failure;
 use server::base::config::split_scheme;
 use server::base::output;
@@ -116,8 +117,12 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     if let Some(why) = untrusted {
         return Err(Failure::Usage(why));
     }
+    let start = match nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
+        true => "Start it with `gridseal up` (and the same --data and --cluster, if any)",
+        false => "Start each node on its host, with `gridseal node` or as a service",
+    };
     Err(Failure::Unavailable(format!(
-        "connection refused at {}: is the cluster up? Start it with `gridseal up` (and the same --data and --cluster, if any), or name another node with --node",
+        "connection refused at {}: is the cluster up? {start}, or name another node with --node",
         nodes.join(", ")
     )))
 }

@@ -1,6 +1,7 @@
 //! Finds the cluster file that a command uses.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::program_name::{as_called, quoted};
 use super::running_up::{Announcement, RunningUp};
@@ -8,11 +9,21 @@ use crate::cli::{ClusterPaths, Failure};
 use server::base::config::{Cluster, Tls};
 use server::client::trust_ca_file;
 use server::errln;
+use server::keys::identity;
 
 /// The cluster file in the current directory.
 pub(in crate::cli) const HERE: &str = "cluster.toml";
 /// The default data directory.
 const DATA: &str = "data";
+
+/// Whether this process has read the file of a production cluster.
+static HAS_READ_PRODUCTION: AtomicBool = AtomicBool::new(false);
+
+/// Whether the command's cluster file, or the genesis in this directory, is a production cluster's.
+pub(in crate::cli) fn is_production() -> bool {
+    HAS_READ_PRODUCTION.load(Ordering::Relaxed)
+        || identity::load_genesis(Path::new(DATA)).is_ok_and(|genesis| !genesis.development)
+}
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
 /// the built-in one. From then on, clients trust the CA that the file names.
@@ -22,6 +33,7 @@ pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<Path
         return Ok((Cluster::shipped(), None));
     };
     let (cluster, tls) = (Cluster::read(path)?, Tls::read(path)?);
+    HAS_READ_PRODUCTION.fetch_or(!cluster.development, Ordering::Relaxed);
     if let Some(ca) = tls.ca {
         trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
     }

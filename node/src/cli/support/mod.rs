@@ -1,6 +1,7 @@
 //! Code shared by several subcommands.
 
 pub(super) mod admin;
+pub(super) mod cards;
 pub(super) mod certificate;
 pub(super) mod client;
 pub(super) mod cluster_file;
@@ -11,6 +12,7 @@ pub(super) mod held;
 pub(super) mod input_limit;
 pub(super) mod leader;
 pub(super) mod local_nodes;
+pub(super) mod member_files;
 pub(super) mod ownership;
 pub(super) mod period;
 pub(super) mod poll;

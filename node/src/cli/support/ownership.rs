@@ -115,7 +115,13 @@ fn is_node_directory(path: &Path) -> bool {
 }
 
 fn is_needed_by_node(path: &Path) -> bool {
-    let shared = ["genesis.json", "generation.json", "peers.key", "gateway.key"];
+    let shared = [
+        "genesis.json",
+        "generation.json",
+        "peers.key",
+        "gateway.key",
+        "https.key",
+    ];
     path.ancestors().take(DEPTH).any(is_node_directory) || shared.iter().any(|name| path.ends_with(name))
 }
 

@@ -194,7 +194,7 @@ impl Gateway {
         self.report_shortage(host.low_on);
     }
 
-    /// Records the API address of a member that the cluster file lacked when this node started, so that `cluster.nodes` can query it.
+    /// Records the API address of a member that has joined or moved since this node started, so that `cluster.nodes` can query it.
     #[doc(hidden)]
     pub fn report_member_api(&self, node: ledger::NodeId, api: String) {
         self.inner.joined_apis.lock().insert(node, api);

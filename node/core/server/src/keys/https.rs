@@ -127,7 +127,7 @@ fn error_at(certificate: &CertificateDer<'_>, time: Duration) -> Option<Certific
     }
 }
 
-fn expiry(certificate: &CertificateDer<'_>) -> Option<Timestamp> {
+pub(crate) fn expiry(certificate: &CertificateDer<'_>) -> Option<Timestamp> {
     match error_at(certificate, Duration::MAX)? {
         CertificateError::ExpiredContext { not_after, .. } => {
             Some(Timestamp::ZERO.plus(not_after.as_secs().saturating_mul(1000)))

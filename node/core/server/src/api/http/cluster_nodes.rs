@@ -14,7 +14,7 @@ use crate::backend::Backend;
 use crate::base::config::{Cluster, split_scheme};
 use crate::client::{ApiRequest, ApiResponse, Client};
 
-/// The nodes of the cluster file, as it was at the start, and the members that it has gained since.
+/// The nodes of the cluster file, as it was at the start, and the members that it has gained or moved since.
 #[derive(Debug)]
 pub(crate) struct ClusterNodes {
     /// A client of each node whose address is known.
@@ -66,7 +66,9 @@ impl ClusterNodes {
         let (status, health) = (backend.status(), backend.health());
         let mut clients = self.clients.lock();
         for (id, api) in &health.joined_apis {
-            clients.entry(*id).or_insert_with(|| Self::client(api));
+            if clients.get(id).is_none_or(|client| client.address(0) != api) {
+                clients.insert(*id, Self::client(api));
+            }
         }
         let mut ids: Vec<NodeId> = clients.keys().copied().chain(status.voters).collect();
         ids.sort_unstable();

@@ -9,6 +9,7 @@ use ledger::state::rules_version::NEWEST;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::host_certificate::HostCertificate;
 use super::{key_x, parse_key_x, public};
 
 const FORMAT: &str = "gridseal-card-v1";
@@ -32,6 +33,19 @@ pub struct Card {
     pub admin_key: PublicKey,
 }
 
+/// Everything that a card's signatures cover.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SignedCard {
+    /// The part that the fingerprint covers.
+    pub card: Card,
+    /// The rules to found a cluster with.
+    pub rules: u32,
+    /// The node's HTTPS certificate. The fingerprint doesn't cover it, so that it can be renewed.
+    pub certificate: Option<HostCertificate>,
+}
+
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CardJson {
@@ -44,6 +58,9 @@ struct CardJson {
     admin_key: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rules: Option<u32>,
+    /// The certificate's DER in base64url.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    certificate: Option<String>,
     /// The node's and admin's signatures over [`Card::signed_digest`]. They detect damage and prove possession of both keys.
     signatures: [String; 2],
 }
@@ -68,10 +85,26 @@ impl Card {
     /// The name is invalid.
     pub fn issue_with_rules(
         name: &str,
+        addresses: (&str, &str),
+        created: Timestamp,
+        keys: [&SigningKey; 2],
+        rules: u32,
+    ) -> Result<String, String> {
+        Card::issue_with_certificate(name, addresses, created, keys, rules, None)
+    }
+
+    /// Like [`Card::issue_with_rules`], with the node's HTTPS certificate.
+    ///
+    /// # Errors
+    /// The name is invalid.
+    #[doc(hidden)]
+    pub fn issue_with_certificate(
+        name: &str,
         (api, peer): (&str, &str),
         created: Timestamp,
         [node, admin]: [&SigningKey; 2],
         rules: u32,
+        certificate: Option<&HostCertificate>,
     ) -> Result<String, String> {
         check_name(name)?;
         let card = Card {
@@ -83,13 +116,15 @@ impl Card {
             admin_key: public(admin),
         };
         let rules = Some(rules).filter(|rules| *rules != UNNAMED_RULES);
+        let certificate = certificate.map(|certificate| base64url(certificate.der()));
+        let signed = card.signed_digest(rules, certificate.as_deref());
         let json = CardJson {
             rules,
+            certificate,
             format: FORMAT.to_owned(),
             node_key: key_x(&card.node_key),
             admin_key: key_x(&card.admin_key),
-            signatures: [node, admin]
-                .map(|key| base64url(&key.sign(&card.signed_digest(rules).0).to_bytes())),
+            signatures: [node, admin].map(|key| base64url(&key.sign(&signed.0).to_bytes())),
             name: card.name,
             api: card.api,
             peer: card.peer,
@@ -111,6 +146,15 @@ impl Card {
     /// # Errors
     /// Returns a description of the error in the card.
     pub fn parse_with_rules(text: &str) -> Result<(Card, u32), String> {
+        Card::parse_signed(text).map(|signed| (signed.card, signed.rules))
+    }
+
+    /// Like [`Card::parse`], but returns all that the card says.
+    ///
+    /// # Errors
+    /// Returns a description of the error in the card.
+    #[doc(hidden)]
+    pub fn parse_signed(text: &str) -> Result<SignedCard, String> {
         let text = text.trim_start_matches('\u{feff}');
         // A parser's message could quote the secret.
         if text
@@ -139,24 +183,52 @@ impl Card {
             node_key: parse_key_x(&json.node_key)?,
             admin_key: parse_key_x(&json.admin_key)?,
         };
+        let digest = card.signed_digest(json.rules, json.certificate.as_deref());
         let signed = |(key, signature): (&PublicKey, &String)| {
             let bytes = base64url_decode(signature).and_then(|bytes| bytes.try_into().ok());
-            bytes.is_some_and(|bytes| key.verify(&card.signed_digest(json.rules).0, &Signature(bytes)))
+            bytes.is_some_and(|bytes| key.verify(&digest.0, &Signature(bytes)))
         };
-        match [card.node_key, card.admin_key].iter().zip(&json.signatures).all(signed) {
-            true => Ok((card, rules)),
-            false => Err("the card was changed after it was signed; its party makes a new one with `gridseal keys card`".to_owned()),
+        if ![card.node_key, card.admin_key]
+            .iter()
+            .zip(&json.signatures)
+            .all(signed)
+        {
+            return Err("the card was changed after it was signed; its party makes a new one with `gridseal keys card`".to_owned());
         }
+        let certificate = json
+            .certificate
+            .map(|text| HostCertificate::new(base64url_decode(&text).unwrap_or_default(), &card.api));
+        Ok(SignedCard {
+            certificate: certificate.transpose()?,
+            card,
+            rules,
+        })
     }
 
-    fn signed_digest(&self, rules: Option<u32>) -> Digest {
-        match rules {
+    /// The card's `[[node]]` section of a cluster file.
+    #[doc(hidden)]
+    pub fn section(&self, id: NodeId) -> String {
+        let [api, peer] = [&self.api, &self.peer].map(|address| toml::Value::from(address.as_str()));
+        format!(
+            "\n# {}\n[[node]]\nid = {id}\napi = {api}\npeer = {peer}\n",
+            self.name
+        )
+    }
+
+    fn signed_digest(&self, rules: Option<u32>, certificate: Option<&str>) -> Digest {
+        let uncertified = match rules {
             None => self.digest(),
             Some(rules) => digest(
                 "card-rules",
                 &[&self.digest().0[..], &rules.to_be_bytes()].concat(),
             ),
-        }
+        };
+        certificate.map_or(uncertified, |certificate| {
+            digest(
+                "card-certificate",
+                &[&uncertified.0, certificate.as_bytes()].concat(),
+            )
+        })
     }
 
     fn digest(&self) -> Digest {
@@ -237,22 +309,20 @@ impl Founders {
 
     /// The text of the cluster file.
     pub fn cluster_file(&self, epoch_ms: u64) -> String {
-        let quoted = |text: &String| toml::Value::from(text.as_str());
-        let mut text = format!(
-            "# A jointly founded cluster. Each party may add options of its own, such as bind_api and bind_peer for its node.\n\
-             epoch_ms = {epoch_ms}\ndevelopment = false\n\
-             # Timeouts for nodes at different sites. \"lan\" fails over sooner, if all nodes share a local network.\n\
-             network = \"wan\"\n"
-        );
-        for (id, card) in self.iter() {
-            let (api, peer) = (quoted(&card.api), quoted(&card.peer));
-            text += &format!(
-                "\n# {}\n[[node]]\nid = {id}\napi = {api}\npeer = {peer}\n",
-                card.name
-            );
-        }
-        text
+        let sections: String = self.iter().map(|(id, card)| card.section(id)).collect();
+        cluster_file_head(epoch_ms) + &sections
     }
+}
+
+/// The part of a jointly founded cluster's file that precedes the nodes.
+#[doc(hidden)]
+pub fn cluster_file_head(epoch_ms: u64) -> String {
+    format!(
+        "# A jointly founded cluster. Each party may add options of its own, such as bind_api and bind_peer for its node.\n\
+         epoch_ms = {epoch_ms}\ndevelopment = false\n\
+         # Timeouts for nodes at different sites. \"lan\" fails over sooner, if all nodes share a local network.\n\
+         network = \"wan\"\n"
+    )
 }
 
 #[cfg(test)]
@@ -311,6 +381,42 @@ mod tests {
             );
         }
         assert!(rules(&issue(99)).is_err_and(|why| why.contains("names rules 99")));
+    }
+
+    #[test]
+    fn a_cards_certificate_is_signed_and_is_for_its_own_host() {
+        let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
+        let made = |api| {
+            HostCertificate::generate(api, Timestamp::ZERO)
+                .expect("a certificate")
+                .certificate
+        };
+        let issue = |certificate| {
+            let addresses = ("https://h:1", "h:2");
+            Card::issue_with_certificate("a", addresses, Timestamp::ZERO, [&node, &admin], 3, certificate)
+                .expect("a card")
+        };
+        let (own, renewed, foreign) = (made("https://h:1"), made("https://h:1"), made("https://i:1"));
+        let text = issue(Some(&own));
+        assert_eq!(
+            Card::parse_signed(&text).expect("valid").certificate.as_ref(),
+            Some(&own)
+        );
+        assert_eq!(
+            Card::parse(&text),
+            Card::parse(&issue(Some(&renewed))),
+            "the fingerprint stays"
+        );
+        assert!(!issue(None).contains("certificate"), "release 0.6.0 reads it");
+
+        let field = format!("\"certificate\": \"{}\",", base64url(own.der()));
+        for other in [
+            String::new(),
+            format!("\"certificate\": \"{}\",", base64url(renewed.der())),
+        ] {
+            assert!(Card::parse(&text.replace(&field, &other)).is_err_and(|why| why.contains("was changed")));
+        }
+        assert!(Card::parse(&issue(Some(&foreign))).is_err_and(|why| why.contains("only the host")));
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! DATA/gateway.key          signs automatic seals, and unsigned requests in a development cluster
 //! DATA/admin.key            signs changes of membership and of audit rules
 //! DATA/peers.key            the shared secret that authenticates peers
+//! DATA/https.key            the private key and the certificate of a card that names a host
 //! DATA/node-<id>/node.key   signs that node's block headers
 //! ```
 //!
@@ -16,6 +17,8 @@
 
 pub mod card;
 mod generation;
+#[doc(hidden)]
+pub mod host_certificate;
 mod key_file;
 
 use std::path::{Path, PathBuf};

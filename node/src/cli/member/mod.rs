@@ -3,7 +3,9 @@
 //! A change is an action in the log, signed here with the admin's key; the leader then changes Raft's membership to match. The
 //! command returns when that is done.
 
-use std::path::Path;
+mod card;
+
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
@@ -17,9 +19,11 @@ use protocol::response::node::cluster::Obeyed;
 use protocol::response::node::status::Status;
 use serde_json::json;
 
+use super::support::member_files::{self, MemberFiles};
 use super::support::poll::Poll;
+use super::support::program_name::as_called;
 use super::support::wait_notice::WaitNotice;
-use super::support::{admin, client, leader};
+use super::support::{admin, cards, client, leader};
 use super::{Failure, table};
 use server::backend::ChangeRefusal;
 use server::base::config::check_address;
@@ -34,16 +38,24 @@ const ORDERED: &str = "the change is committed, but not complete yet: a node bec
                        change when a majority of the new ones responds";
 /// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
+/// The message for a node that only this party's files list.
+const NEVER_JOINED: &str = "That node never became a member. If you signed its addition, withdraw \
+                            both requests: gridseal pending --signed --key data/admin.key";
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long to wait for a starting or busy node to respond.
 const RESPONSE: Duration = Duration::from_secs(3);
+/// How long the nodes may take to endorse new voters by themselves.
+const ENDORSEMENT: Duration = Duration::from_secs(5);
 /// The maximum number of attempts to transfer leadership. Each one interrupts writes.
 const TRANSFERS: usize = 3;
 
 /// Add, promote, remove and list members.
 ///
-/// A node joins in four steps: `gridseal keys new --id 4` on its machine; `gridseal member add` with the key it printed; start it
+/// A party joins a jointly founded cluster with a card: `gridseal keys card` on its machine; `gridseal member add CARD --id 4` at every
+/// other party; `gridseal node --join` on its machine.
+///
+/// Without a card, a node joins in four steps: `gridseal keys new --id 4` on its machine; `gridseal member add` with the key it printed; start it
 /// with `gridseal node --id 4` (its directory needs copies of genesis.json, peers.key and gateway.key, and its cluster file an entry for
 /// it with genesis = false); once it has caught up, `gridseal member promote`.
 ///
@@ -63,17 +75,21 @@ pub(super) struct Member {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Add a node as a learner, which replicates but doesn't vote, and register its signing key.
+    /// Add a node. With a card, this signs its registration and its promotion, and updates your cluster file and certificates; it also
+    /// takes a member's new card. With --peer and --key, the node becomes a learner, which replicates but doesn't vote.
     Add {
+        /// The card of the node's party.
+        #[arg(value_name = "CARD", required_unless_present_any = ["peer", "key"], conflicts_with_all = ["peer", "key"])]
+        card: Option<PathBuf>,
         /// Its id, never used before.
         #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
         id: u64,
         /// host:port where the other nodes reach it.
-        #[arg(long, value_name = "HOST:PORT", value_parser = address)]
-        peer: String,
+        #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "key")]
+        peer: Option<String>,
         /// Its public key, as `gridseal keys new` prints it (x).
-        #[arg(long, value_name = "X", allow_hyphen_values = true)]
-        key: String,
+        #[arg(long, value_name = "X", allow_hyphen_values = true, requires = "peer")]
+        key: Option<String>,
     },
     /// Make a learner a voter once it has caught up.
     Promote {
@@ -81,7 +97,8 @@ enum Action {
         #[arg(long, value_name = "ID")]
         id: u64,
     },
-    /// Remove a node and revoke its key. Its id must not be used again.
+    /// Remove a node and revoke its key. Its id must not be used again. If its certificate came from a card, this also deletes
+    /// the node from your cluster file and certificates.
     Remove {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -128,8 +145,19 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 impl Member {
+    /// The files that the command may write.
+    pub(super) fn written_paths(&self) -> Vec<PathBuf> {
+        match self.action {
+            Action::Add { card: Some(_), .. } | Action::Remove { .. } => {
+                member_files::paths(&self.options.cluster_file())
+            }
+            _ => Vec::new(),
+        }
+    }
+
     pub(super) async fn run(self) -> Result<(), Failure> {
         let client = self.options.client(PATIENCE).await?;
+        let mut shortened = None;
         let (id, action, done) = match self.action {
             Action::List => return list(&client, self.options.json).await,
             Action::Endorse => {
@@ -155,13 +183,16 @@ impl Member {
                 let action = ledger::Action::RegisterNode { node: id, key, peer };
                 (id, action, "has a new key; restart it")
             }
-            Action::Add { id, peer, key } => {
-                let key = parse_key_x(&key).map_err(|error| Failure::Usage(format!("--key: {error}")))?;
+            Action::Add {
+                id, card: Some(path), ..
+            } => return card::add(&client, &self.options, &path, id).await,
+            Action::Add { id, peer, key, .. } => {
+                let key = parse_key_x(&key.unwrap_or_default())
+                    .map_err(|error| Failure::Usage(format!("--key: {error}")))?;
                 let done = match Membership::Voter.reached(&leader::wait(&client).await?.status, id) {
                     true => MOVED,
                     false => "is a learner; start it, then promote it",
                 };
-                let peer = Some(peer);
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, done)
             }
             Action::Address { id, peer } => {
@@ -169,11 +200,33 @@ impl Member {
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, MOVED)
             }
             Action::Promote { id } => (id, ledger::Action::PromoteNode { node: id }, "is a voter"),
-            Action::Remove { id } => (
-                id,
-                ledger::Action::RevokeNode { node: id },
-                "is no longer a member; stop it and delete it from the cluster files",
-            ),
+            Action::Remove { id } => {
+                shortened = files_without(&self.options, id)?;
+                if let Some(files) = &shortened {
+                    let status = leader::wait(&client).await?.status;
+                    // Nothing is left to sign, so this also works for a party that is no admin.
+                    if status.member(id).is_none() {
+                        files.write()?;
+                        if !status.former_members.contains(&id) {
+                            errln!("{}", as_called(NEVER_JOINED));
+                        }
+                        wait(&client, id, Membership::Gone).await?;
+                        warn_if_unendorsed(&client).await;
+                        if self.options.json {
+                            return client::print(&json!({ "index": status.applied }), false);
+                        }
+                        outln!("node {id} is not a member, and your files no longer list it");
+                        return Ok(());
+                    }
+                }
+                let done = match shortened {
+                    Some(_) => {
+                        "is no longer a member; stop it. Every party runs this command, to update its own files"
+                    }
+                    None => "is no longer a member; stop it and delete it from the cluster files",
+                };
+                (id, ledger::Action::RevokeNode { node: id }, done)
+            }
         };
         let has_address = matches!(action, ledger::Action::RegisterNode { peer: Some(_), .. });
         let reached = match action {
@@ -183,8 +236,14 @@ impl Member {
         };
         let answer = admin::submit(&client, &self.options.data(), action).await?;
         let pending = admin::pending_notice(&answer)?;
+        if let Some(files) = shortened {
+            files.write()?;
+        }
         if pending.is_none() {
             wait(&client, id, reached).await?;
+            if reached != Membership::Member {
+                warn_if_unendorsed(&client).await;
+            }
         }
         let warning = match reached {
             Membership::Gone if pending.is_none() => remaining_admin(&client, &self.options.data(), id).await,
@@ -198,6 +257,40 @@ impl Member {
         outln!("{}", pending.unwrap_or_else(|| format!("node {id} {done}")));
         warning.inspect(|warning| outln!("{warning}"));
         Ok(())
+    }
+}
+
+/// This party's files without a node, if that came from a card. Its own node stays, which couldn't start otherwise.
+fn files_without(options: &admin::AdminOptions, id: u64) -> Result<Option<MemberFiles>, Failure> {
+    let (path, data) = (options.cluster_file(), options.data());
+    let is_joint = identity::load_genesis(&data).is_ok_and(|genesis| genesis.is_joint());
+    if !is_joint || !path.exists() || cards::local_ids(&data).contains(&id) {
+        return Ok(None);
+    }
+    let mut files = MemberFiles::read(&path)?;
+    Ok(files.remove(id)?.then_some(files))
+}
+
+/// Says so if too few of the previous voters are left to endorse the new ones.
+async fn warn_if_unendorsed(client: &Client) {
+    let poll = Poll::new(PAUSE, ENDORSEMENT);
+    loop {
+        let Ok(view) = leader::best_view(client).await else {
+            return;
+        };
+        let unlinked = tokio::time::timeout(
+            RESPONSE,
+            client.fetch_from(view.position, &cluster::Unlinked::new()),
+        )
+        .await;
+        if !matches!(unlinked, Ok(Ok(unlinked)) if !unlinked.voters.is_empty()) {
+            return;
+        }
+        if !poll.again().await {
+            let due = "warning: the new voters lack an endorsement, so new bills don't verify. If `gridseal status` still says so, a \
+                       majority of the admins run: gridseal member endorse";
+            return errln!("{}", as_called(due));
+        }
     }
 }
 

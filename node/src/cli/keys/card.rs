@@ -1,0 +1,204 @@
+//! `gridseal keys card`: creates a party's secret keys, and prints the card with which it founds or joins a cluster.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use ed25519_dalek::SigningKey;
+use ledger::state::rules_version::NEWEST;
+
+use crate::cli::Failure;
+use crate::cli::support::local_nodes::at;
+use crate::cli::support::member_files::{self, MemberFiles};
+use crate::cli::support::program_name::as_called;
+use crate::cli::support::{cards, cluster_file};
+use server::base::config::{Cluster, Tls};
+use server::base::seams::{Clock as _, SystemClock};
+use server::keys::identity::card::{Card, Founders, SignedCard};
+use server::keys::identity::host_certificate::HostCertificate;
+use server::keys::identity::{self, os_entropy};
+use server::{errln, outln};
+
+#[derive(Debug, Args)]
+pub(super) struct MakeCard {
+    /// What the other parties call you.
+    #[arg(long)]
+    name: String,
+    /// Your host's DNS name or IP address. The node then serves HTTPS, with a certificate that is in the card and lasts two years.
+    #[arg(long, required_unless_present_any = ["api", "peer"], conflicts_with_all = ["api", "peer"], value_parser = host)]
+    host: Option<String>,
+    /// With --host: the port for clients.
+    #[arg(long, value_name = "PORT", default_value_t = 3000, conflicts_with = "api")]
+    api_port: u16,
+    /// With --host: the port for the other nodes.
+    #[arg(long, value_name = "PORT", default_value_t = 4000, conflicts_with = "api")]
+    peer_port: u16,
+    /// With --host: replace the certificate and its key. A running node switches to them at once.
+    #[arg(long, conflicts_with = "api")]
+    renew: bool,
+    /// Instead of --host, for a card without a certificate: where clients reach your node.
+    #[arg(long, value_name = "HOST:PORT", requires = "peer")]
+    api: Option<String>,
+    /// Where the other nodes reach it.
+    #[arg(long, value_name = "HOST:PORT", requires = "api")]
+    peer: Option<String>,
+    /// The rules to found the cluster with. If the cards differ, the oldest rules apply.
+    #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(2..=i64::from(NEWEST)))]
+    rules: u32,
+    /// The directory for your secret keys.
+    #[arg(long, value_name = "DIR", default_value = "data")]
+    data: PathBuf,
+    /// The cluster file that --renew updates.
+    #[arg(long, value_name = "FILE", default_value = cluster_file::HERE)]
+    cluster: PathBuf,
+}
+
+/// A host as it is written in an address.
+fn host(text: &str) -> Result<String, String> {
+    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+    match bare.unwrap_or(text).parse::<std::net::Ipv6Addr>() {
+        Ok(address) => Ok(format!("[{address}]")),
+        Err(_) if server::base::config::check_address(&format!("{text}:1")).is_ok() => Ok(text.to_owned()),
+        Err(_) => Err(
+            "expected a DNS name or an IP address, without https:// or a port; --api-port sets the port"
+                .to_owned(),
+        ),
+    }
+}
+
+impl MakeCard {
+    pub(super) fn written_paths(&self) -> Vec<PathBuf> {
+        let renewed = self.renew.then(|| member_files::paths(&self.cluster));
+        [vec![self.data.clone()], renewed.unwrap_or_default()].concat()
+    }
+
+    pub(super) fn run(self) -> Result<(), Failure> {
+        let data = &self.data;
+        let is_member = identity::genesis_path(data).exists();
+        if is_member && (self.host.is_none() || !identity::load_genesis(data)?.is_joint()) {
+            return Err(at(data)(
+                "already belongs to a cluster; name a new directory with --data",
+            ));
+        }
+        let (api, peer) = match &self.host {
+            Some(host) => (
+                format!("https://{host}:{}", self.api_port),
+                format!("{host}:{}", self.peer_port),
+            ),
+            None => self.api.clone().zip(self.peer.clone()).unwrap_or_default(),
+        };
+        // Check the arguments first, so that invalid ones leave no key files behind.
+        self.check(&api, &peer)?;
+        let (mut certificate, mut new) = (None, None);
+        if self.host.is_some() && !self.renew {
+            certificate = HostCertificate::load(data, &api).map_err(Failure::Usage)?;
+        }
+        if self.host.is_some() && certificate.is_none() {
+            if is_member && !self.renew {
+                return Err(at(data)(
+                    "belongs to a cluster, and has no certificate for this host. Add --renew to give its node one, or name a new directory \
+                     with --data",
+                ));
+            }
+            let made = HostCertificate::generate(&api, SystemClock.now());
+            let made = made.map_err(|why| Failure::Usage(format!("--host: {why}")))?;
+            (certificate, new) = (Some(made.certificate.clone()), Some(made));
+        }
+
+        let node_path = cards::node_key(data).unwrap_or_else(|| cards::unnumbered_key_path(data));
+        let key = |path| match is_member {
+            true => identity::read_key(path),
+            false => identity::ensure_key(path, &mut os_entropy),
+        };
+        let admin_path = identity::admin_key_path(data);
+        let text = self.issue(
+            &api,
+            &peer,
+            [&key(&node_path)?, &key(&admin_path)?],
+            certificate.as_ref(),
+        )?;
+        let signed = Card::parse_signed(&text).map_err(Failure::Usage)?;
+        let renewal = (is_member && self.renew)
+            .then(|| self.renewal(&signed))
+            .transpose()?;
+        if let Some(new) = new {
+            new.store(data)?;
+        }
+        if let Some((files, _)) = &renewal {
+            files.write()?;
+        }
+        if certificate.is_some() {
+            let copy = cards::own_card_path(data);
+            member_files::replace(&copy, &format!("{text}\n")).map_err(at(&copy))?;
+        }
+        outln!("{text}");
+        cards::warn_of_addresses(&signed, []);
+        errln!(
+            "Send this card to the other parties. Your secret keys stay in {}.",
+            data.display()
+        );
+        if let Some((_, steps)) = renewal {
+            errln!("{}", as_called(&steps));
+        }
+        Ok(())
+    }
+
+    fn issue(
+        &self,
+        api: &str,
+        peer: &str,
+        keys: [&SigningKey; 2],
+        certificate: Option<&HostCertificate>,
+    ) -> Result<String, Failure> {
+        Card::issue_with_certificate(
+            &self.name,
+            (api, peer),
+            SystemClock.now(),
+            keys,
+            self.rules,
+            certificate,
+        )
+        .map_err(Failure::Usage)
+    }
+
+    /// Validates a trial card with dummy keys.
+    fn check(&self, api: &str, peer: &str) -> Result<(), Failure> {
+        let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
+        let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?).map_err(Failure::Usage)?;
+        let [first, second] = match self.host {
+            Some(_) => ["--api-port", "--peer-port"],
+            None => ["--api", "--peer"],
+        };
+        if server::base::config::split_scheme(api).1 == peer {
+            return Err(Failure::Usage(format!(
+                "{first} and {second} need different ports"
+            )));
+        }
+        let trial = Founders::new(vec![trial]).map_err(Failure::Usage)?;
+        Cluster::parse("the card", &trial.cluster_file(1000))
+            .map(drop)
+            .map_err(|error| Failure::Usage(format!("{first} or {second}: {}", error.message)))
+    }
+
+    /// This party's files with its new card, and the remaining steps.
+    fn renewal(&self, signed: &SignedCard) -> Result<(MemberFiles, String), Failure> {
+        let mut files = MemberFiles::read(&self.cluster)?;
+        let (cluster, ids) = (files.cluster()?, cards::local_ids(&self.data));
+        let own = ids.first().and_then(|id| cluster.node(*id));
+        let own = own
+            .ok_or_else(|| at(&self.cluster)(format!("doesn't list the node of {}", self.data.display())))?;
+        if Tls::read(&self.cluster)?.https.contains_key(&own.id) {
+            return Err(at(&self.cluster)(
+                "gives your node a certificate of your own. Renew that one, or first delete https_cert and https_key",
+            ));
+        }
+        files.put(own.id, signed, "")?;
+        let mut steps = format!(
+            "Their commands reach your node again once they have run: gridseal member add CARD --id {}",
+            own.id
+        );
+        if (&own.api, &own.peer) != (&signed.card.api, &signed.card.peer) {
+            steps += "\nThe node's addresses have changed, so restart it.";
+        }
+        Ok((files, steps))
+    }
+}

@@ -1,0 +1,114 @@
+//! Follows the files that commands update while the node runs: the cluster file, the certificates that it trusts, and its own.
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use ledger::NodeId;
+
+use crate::cli::support::{cluster_file, member_files};
+use server::backend::Backend as _;
+use server::base::config::{Cluster, Member};
+use server::gateway::Gateway;
+
+/// A file's inode, size and time of change; `None` if it is missing.
+type Stamp = Option<(u64, u64, i64, i64)>;
+
+/// Tells whether any of some files has changed.
+#[derive(Clone, Default)]
+pub(super) struct Watched(Vec<(PathBuf, Stamp)>);
+
+impl Watched {
+    /// Notes the files as they are now.
+    pub(super) fn new(paths: impl IntoIterator<Item = PathBuf>) -> Self {
+        Watched(
+            paths
+                .into_iter()
+                .map(|path| (path.clone(), stamp(&path)))
+                .collect(),
+        )
+    }
+
+    /// Whether a file has changed since the last call.
+    pub(super) async fn has_changed(&mut self) -> bool {
+        let paths = Vec::from_iter(self.0.iter().map(|(path, _)| path.clone()));
+        match tokio::task::spawn_blocking(move || Watched::new(paths)).await {
+            Ok(now) => std::mem::replace(self, now).0 != self.0,
+            Err(_) => false,
+        }
+    }
+}
+
+fn stamp(path: &Path) -> Stamp {
+    let file = std::fs::metadata(path).ok()?;
+    Some((file.ino(), file.size(), file.ctime(), file.ctime_nsec()))
+}
+
+/// Keeps the node's view of the other members' API addresses and certificates up to date.
+pub(super) struct MemberMonitor {
+    file: Option<PathBuf>,
+    /// `None` until the first look, because the files may have changed since the node read them.
+    watched: Option<Watched>,
+    /// The nodes of the cluster file, as it was last read.
+    listed: Vec<Member>,
+    /// The API addresses that the node uses.
+    known: BTreeMap<NodeId, String>,
+}
+
+impl MemberMonitor {
+    pub(super) fn new(file: Option<PathBuf>, cluster: &Cluster) -> Self {
+        MemberMonitor {
+            file,
+            watched: None,
+            listed: Vec::new(),
+            known: cluster
+                .nodes
+                .iter()
+                .map(|node| (node.id, node.api.clone()))
+                .collect(),
+        }
+    }
+
+    /// Reads the files again if they have changed. A node may be added to the file before or after it joins, so each call compares both.
+    pub(super) async fn update(&mut self, gateway: &Gateway) {
+        let has_changed = match &mut self.watched {
+            Some(watched) => watched.has_changed().await,
+            None => true,
+        };
+        if has_changed {
+            self.read().await;
+        }
+        let status = gateway.status();
+        let members = [status.voters, status.learners].concat();
+        for node in self.listed.iter().filter(|node| members.contains(&node.id)) {
+            if self.known.get(&node.id) != Some(&node.api) {
+                tracing::info!(
+                    node = node.id,
+                    api = node.api,
+                    "found a member's new address in the cluster file"
+                );
+                gateway.report_member_api(node.id, node.api.clone());
+                self.known.insert(node.id, node.api.clone());
+            }
+        }
+    }
+
+    pub(super) async fn read(&mut self) {
+        let file = self.file.clone();
+        let read = tokio::task::spawn_blocking(move || {
+            let path = file.as_deref().unwrap_or(Path::new(cluster_file::HERE));
+            // Note the files first, so that a change while they are read is noticed.
+            let watched = Watched::new(member_files::paths(path));
+            (watched, cluster_file::find(file.as_deref()))
+        });
+        let Ok((watched, found)) = read.await else { return };
+        self.watched = Some(watched);
+        match found {
+            Ok((cluster, Some(_))) => self.listed = cluster.nodes,
+            Ok((_, None)) => {}
+            Err(why) => {
+                tracing::warn!(%why, "can't reload the cluster file or its tls.ca; the previous ones stay in use")
+            }
+        }
+    }
+}

@@ -1,0 +1,316 @@
+//! `gridseal node --join`: prepares the files of a node that the admins of a jointly founded cluster have added.
+//!
+//! The fingerprint vouches for the genesis, and the genesis for the founders' keys. A card that is signed with such a key vouches for
+//! its node's certificate. Only those nodes are asked which keys are registered now, because anybody can make a card and serve the
+//! genesis.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use futures::future::join_all;
+use gridseal_client::Client;
+use ledger::{Genesis, NodeId, PublicKey};
+use protocol::request::cluster;
+use protocol::response::node::status::{Status, TimingSettings};
+use serde_json::json;
+
+use crate::cli::support::local_nodes::at;
+use crate::cli::support::member_files::{self, MemberFiles};
+use crate::cli::support::{cards, client, cluster_file, fixed_settings, leader};
+use crate::cli::{ClusterPaths, Failure, text};
+use server::errln;
+use server::keys::identity::card::{SignedCard, cluster_file_head};
+use server::keys::identity::{self, key_x};
+
+/// How long a call is retried.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+// This struct has no doc comment, because clap would put it at the top of the command's help.
+#[derive(Debug, Args)]
+pub(super) struct Join {
+    /// Join a jointly founded cluster whose admins have run `gridseal member add` with your card. These are the other members' cards.
+    #[arg(long = "join", value_name = "CARD", num_args = 1.., requires = "fingerprint", conflicts_with = "named_id")]
+    cards: Vec<PathBuf>,
+    /// The cluster's fingerprint, as a member told you by phone or in person. `gridseal keys show` prints it.
+    #[arg(long, num_args = 1.., requires = "cards")]
+    fingerprint: Vec<String>,
+}
+
+/// A card and its file.
+type CardFile = (PathBuf, SignedCard);
+
+fn cluster_path(place: &ClusterPaths) -> &Path {
+    place.cluster.as_deref().unwrap_or(Path::new(cluster_file::HERE))
+}
+
+impl Join {
+    /// The files that joining writes; none without `--join`.
+    pub(super) fn written_paths(&self, place: &ClusterPaths) -> Vec<PathBuf> {
+        match self.cards.is_empty() {
+            true => Vec::new(),
+            false => [vec![place.data.clone()], member_files::paths(cluster_path(place))].concat(),
+        }
+    }
+
+    /// Does nothing without `--join`, or if the node has joined before. Nothing is written until all checks have passed.
+    pub(super) async fn run(&self, place: &ClusterPaths) -> Result<(), Failure> {
+        let data = &place.data;
+        if self.cards.is_empty() {
+            return Ok(());
+        }
+        let fingerprint = self.fingerprint()?;
+        if identity::genesis_path(data).exists() {
+            if identity::load_genesis(data)?.cluster().0 != fingerprint {
+                return Err(at(&identity::genesis_path(data))(
+                    "exists and has another fingerprint; check --fingerprint and --data",
+                ));
+            }
+            // A party may also have built the genesis as a customer, before it got a node.
+            if !cards::local_ids(data).is_empty() {
+                return Ok(());
+            }
+        }
+        let key_path = cards::node_key(data)
+            .ok_or_else(|| at(data)("has no node's key; first run `gridseal keys card`"))?;
+        let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
+        let genesis = fetch_genesis(&others, fingerprint).await?;
+        let statuses = ask_founders(&others, &genesis).await?;
+        let mut members = BTreeMap::new();
+        for status in &statuses {
+            members = identify(status, &own, &others)?;
+        }
+        let Some(status) = statuses.first() else {
+            return Err(Failure::Unavailable(
+                "the cluster is electing a leader; try again".to_owned(),
+            ));
+        };
+        let generation = status.generation.map_or(0, |generation| generation.number);
+        if identity::load_lineage(data, &genesis)?.number() != generation {
+            return Err(at(&identity::generation_path(data))(
+                "the cluster has been recovered, so copy this file from a member, and try again",
+            ));
+        }
+        let id = members
+            .iter()
+            .find(|(_, card)| ***card == own.1)
+            .map_or(0, |(id, _)| *id);
+        let files = files(cluster_path(place), &genesis, status, &members)?;
+
+        files.write()?;
+        if !identity::genesis_path(data).exists() {
+            identity::write_genesis(data, &genesis)?;
+        }
+        // The genesis of an upgraded cluster doesn't say that snapshots are certified.
+        if genesis.rules() < Some(ledger::checkpoint::RULES)
+            && status.checkpoints.as_ref().is_some_and(|all| all.required)
+        {
+            let mark = identity::node_dir(data, id).join("certified-only");
+            identity::create_private_dir(&identity::node_dir(data, id))
+                .and_then(|()| member_files::replace(&mark, ""))
+                .map_err(at(&mark))?;
+        }
+        // This comes last, because it marks the node as one that has joined.
+        cards::number_key(data, &key_path, id)?;
+        for voter in status.voters.iter().filter(|voter| !members.contains_key(voter)) {
+            errln!(
+                "warning: you gave no card of node {voter}, so your commands won't contact it. Add it with: gridseal member add CARD --id {voter}"
+            );
+        }
+        errln!(
+            "This is node {id}. It votes once it has caught up, if the admins have promoted it. From now on, `gridseal node` starts it."
+        );
+        Ok(())
+    }
+
+    fn fingerprint(&self) -> Result<[u8; 32], Failure> {
+        let digits: String = self.fingerprint.concat().split_whitespace().collect();
+        let bytes = hex::decode(&digits).ok().and_then(|bytes| bytes.try_into().ok());
+        bytes.ok_or_else(|| {
+            Failure::Usage(format!(
+                "--fingerprint: expected 64 hexadecimal digits, as `gridseal keys show` prints them, found {digits:?}"
+            ))
+        })
+    }
+
+    /// This node's card, which may be among those given, and the others.
+    fn read_cards(&self, data: &Path, key: PublicKey) -> Result<(CardFile, Vec<CardFile>), Failure> {
+        let read = |path: &PathBuf| Ok((path.clone(), cards::read(path)?));
+        let all: Vec<CardFile> = self.cards.iter().map(read).collect::<Result<_, Failure>>()?;
+        let is_own = |(_, signed): &CardFile| signed.card.node_key == key;
+        let (mut own, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_own);
+        let copy = cards::own_card_path(data);
+        if own.is_empty() && copy.exists() {
+            own.extend(Some(read(&copy)?).filter(is_own));
+        }
+        match own.pop() {
+            Some(_) if others.is_empty() => {
+                Err(Failure::Usage("--join needs the other members' cards".to_owned()))
+            }
+            Some(own) => {
+                cards::check_own_certificate(data, &own.1)?;
+                Ok((own, others))
+            }
+            None => Err(Failure::Usage("--join: include your own card".to_owned())),
+        }
+    }
+}
+
+/// A client of these cards' nodes, which trusts no other card's certificate.
+async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
+    let certificates = cards
+        .iter()
+        .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
+    gridseal_client::trust(Path::new("--join"), certificates.collect()).map_err(Failure::Usage)?;
+    let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
+    client::check_listening(&nodes).await?;
+    Ok(Client::new(nodes, PATIENCE))
+}
+
+/// The genesis with this fingerprint, from any node that has it.
+async fn fetch_genesis(cards: &[CardFile], fingerprint: [u8; 32]) -> Result<Genesis, Failure> {
+    let client = connect(&Vec::from_iter(cards.iter().map(|(_, signed)| signed))).await?;
+    let (mut differs, mut errors) = (false, Vec::new());
+    for response in client.fetch_local_all(&cluster::Genesis::new()).await? {
+        let parse = |genesis| identity::parse_genesis(&json!(genesis).to_string());
+        match response.map_err(|error| error.to_string()).and_then(parse) {
+            Ok(genesis) if genesis.cluster().0 != fingerprint => differs = true,
+            Ok(genesis) if genesis.is_joint() => return Ok(genesis),
+            Ok(_) => {
+                return Err(Failure::Usage(
+                    "--join is only for a jointly founded cluster".to_owned(),
+                ));
+            }
+            Err(why) => errors.push(why),
+        }
+    }
+    // The nodes' own fingerprint isn't shown, because copying it from here would defeat the check.
+    Err(match differs {
+        true => Failure::Refused(
+            "the nodes of these cards belong to a cluster with another fingerprint; check --fingerprint and the cards with a member".to_owned(),
+        ),
+        false => Failure::Unavailable(format!("no node sent its genesis: {}", text::printable(&errors.join("; ")))),
+    })
+}
+
+/// The up-to-date statuses of the nodes whose cards are signed with a founder's key.
+async fn ask_founders(cards: &[CardFile], genesis: &Genesis) -> Result<Vec<Status>, Failure> {
+    let is_founders = |signed: &&SignedCard| {
+        genesis.admins.contains(&signed.card.admin_key)
+            || genesis.nodes.iter().any(|(_, key)| *key == signed.card.node_key)
+    };
+    let founders = Vec::from_iter(cards.iter().map(|(_, signed)| signed).filter(is_founders));
+    if founders.is_empty() {
+        return Err(Failure::Refused(
+            "none of these cards is signed with a key of the genesis, so the fingerprint doesn't vouch for them; include a founder's card"
+                .to_owned(),
+        ));
+    }
+    let client = connect(&founders).await?;
+    leader::wait_within(&client, PATIENCE).await?;
+    let views = Vec::from_iter(leader::views(&client).await?.into_iter().flatten());
+    let confirmed = join_all(
+        views
+            .iter()
+            .map(|view| leader::confirm(&client, view.position, &view.status)),
+    )
+    .await;
+    let statuses = Vec::from_iter(confirmed.into_iter().flatten().map(|view| view.status));
+    match statuses.is_empty() {
+        true => Err(Failure::Unavailable(
+            "no founder's node among these cards has a leader; check that its node runs and is still a member, and try again".to_owned(),
+        )),
+        false => Ok(statuses),
+    }
+}
+
+/// All cards by their nodes' ids, if a node confirms every one of them.
+fn identify<'a>(
+    status: &Status,
+    own: &'a CardFile,
+    others: &'a [CardFile],
+) -> Result<BTreeMap<NodeId, &'a SignedCard>, Failure> {
+    let mut members = BTreeMap::new();
+    for (path, signed) in others.iter().chain([own]) {
+        let (card, key) = (&signed.card, key_x(&signed.card.node_key));
+        let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
+        let Some(member) = status.members.iter().flatten().find(|member| member.key == key) else {
+            return Err(refuse(match *signed == own.1 {
+                true => {
+                    "your node is not a member. A majority of the admins must first run `gridseal member add` with this card. A node that \
+                     was removed needs a new card from a new directory"
+                }
+                false => {
+                    "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
+                     its party's current one"
+                }
+            }));
+        };
+        if let Some(peer) = member.peer.as_ref().filter(|peer| **peer != card.peer) {
+            return Err(refuse(&format!(
+                "node {} is registered at {}, and not at the card's {}; use its current card",
+                member.node,
+                text::printable(peer),
+                text::printable(&card.peer)
+            )));
+        }
+        if members
+            .insert(member.node, signed)
+            .is_some_and(|other| other != signed)
+        {
+            return Err(refuse(&format!(
+                "there is another card of node {}; give only the current one",
+                member.node
+            )));
+        }
+    }
+    Ok(members)
+}
+
+fn files(
+    path: &Path,
+    genesis: &Genesis,
+    status: &Status,
+    members: &BTreeMap<NodeId, &SignedCard>,
+) -> Result<MemberFiles, Failure> {
+    let mut files = match path.exists() {
+        true => MemberFiles::read(path)?,
+        false => MemberFiles::new(path, cluster_file_head(genesis.epoch_ms)),
+    };
+    for (id, signed) in members {
+        let founder = genesis.nodes.iter().find(|(founder, _)| founder == id);
+        let mut options = String::new();
+        if founder.is_none() {
+            options += "genesis = false\n";
+        }
+        // Until it has the log, the node knows only the keys of the genesis.
+        if founder.is_none_or(|(_, key)| *key != signed.card.node_key) {
+            options += &format!("public_key = \"{}\"\n", key_x(&signed.card.node_key));
+        }
+        files.put(*id, signed, &options)?;
+    }
+    let cluster = files.cluster()?;
+    let has_stranger = cluster
+        .nodes
+        .iter()
+        .any(|node| status.member(node.id).is_none() && !status.former_members.contains(&node.id));
+    if has_stranger || fixed_settings::contradiction(&cluster, genesis).is_some() {
+        return Err(at(path)(
+            "exists and describes another cluster; move it away, or name a new file with --cluster",
+        ));
+    }
+    let own = TimingSettings {
+        heartbeat_ms: cluster.timing.heartbeat_ms,
+        election_min_ms: cluster.timing.election_min_ms,
+        election_max_ms: cluster.timing.election_max_ms,
+    };
+    if let Some(timing) = status.timing.filter(|timing| *timing != own && !path.exists()) {
+        files.append(&format!(
+            "\n# As on the other nodes.\n[timing]\nheartbeat_ms = {}\nelection_min_ms = {}\nelection_max_ms = {}\n",
+            timing.heartbeat_ms, timing.election_min_ms, timing.election_max_ms
+        ));
+        files.cluster()?;
+    }
+    Ok(files)
+}

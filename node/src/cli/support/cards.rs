@@ -1,0 +1,128 @@
+//! What the commands that found and join a cluster share: cards, the fingerprint, and the key of a node that has no id yet.
+
+use std::fs;
+use std::io::Read as _;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use ledger::{Genesis, NodeId};
+
+use super::local_nodes::at;
+use crate::cli::Failure;
+use server::base::config::Member;
+use server::errln;
+use server::keys::identity;
+use server::keys::identity::card::{Card, SignedCard};
+use server::keys::identity::host_certificate::{HostCertificate, host_of};
+
+/// The maximum number of bytes read from a card's file. Valid cards are much shorter.
+const MOST_BYTES: u64 = 16 << 10;
+
+pub(in crate::cli) fn read(path: &Path) -> Result<SignedCard, Failure> {
+    let mut text = String::new();
+    let read = fs::File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_string(&mut text));
+    read.map_err(at(path))?;
+    Card::parse_signed(&text).map_err(at(path))
+}
+
+/// Where a party keeps a copy of its own card, if that names a host.
+pub(in crate::cli) fn own_card_path(data: &Path) -> PathBuf {
+    data.join("card.json")
+}
+
+/// Refuses a party's own card if its certificate has been replaced since.
+pub(in crate::cli) fn check_own_certificate(data: &Path, own: &SignedCard) -> Result<(), Failure> {
+    if own.certificate.is_none()
+        || HostCertificate::load(data, &own.card.api).map_err(Failure::Usage)? == own.certificate
+    {
+        return Ok(());
+    }
+    Err(at(data)(format!(
+        "has another certificate than your card; all parties need your newest card, which is in {}",
+        own_card_path(data).display()
+    )))
+}
+
+/// The cluster's id in groups that can be read aloud.
+pub(in crate::cli) fn fingerprint(genesis: &Genesis) -> String {
+    Vec::from_iter(genesis.cluster().0.chunks(4).map(hex::encode)).join(" ")
+}
+
+/// A warning for each of a node's addresses that only a listener can use, such as 0.0.0.0.
+pub(in crate::cli) fn unspecified(whose: &str, api: &str, peer: &str) -> Vec<String> {
+    let addresses = [("api", api), ("peer", peer)].into_iter();
+    addresses
+        .filter(|(_, address)| host_of(address).parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()))
+        .map(|(key, address)| {
+            format!(
+                "{whose} advertises {address}, which other hosts can't connect to. Advertise the host's name or its own address; to \
+                 listen on all interfaces, set bind_{key} in the cluster file"
+            )
+        })
+        .collect()
+}
+
+/// Warns of a card's addresses if they can't work, or if its certificate vouches for the host of one of the `others`.
+pub(in crate::cli) fn warn_of_addresses<'a>(
+    signed: &SignedCard,
+    others: impl IntoIterator<Item = &'a Member>,
+) {
+    let Card { name, api, peer, .. } = &signed.card;
+    for warning in unspecified(&format!("the card of {name:?}"), api, peer) {
+        errln!("warning: {warning}.");
+    }
+    let shares_host =
+        |other: &&Member| other.api != *api && host_of(&other.api).eq_ignore_ascii_case(host_of(api));
+    if let Some(other) = others
+        .into_iter()
+        .find(shares_host)
+        .filter(|_| signed.certificate.is_some())
+    {
+        errln!(
+            "warning: the card of {name:?} names the host of node {}, so its certificate also counts for that node.",
+            other.id
+        );
+    }
+}
+
+/// Where the node's key is stored until the node has an id.
+pub(in crate::cli) fn unnumbered_key_path(data: &Path) -> PathBuf {
+    data.join("node.key")
+}
+
+/// The nodes whose keys are in a data directory, in ascending order.
+pub(in crate::cli) fn local_ids(data: &Path) -> Vec<NodeId> {
+    let entries = fs::read_dir(data).into_iter().flatten().flatten();
+    let mut ids: Vec<NodeId> = entries
+        .filter_map(|entry| entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok())
+        .filter(|id| identity::node_key_path(data, *id).is_file())
+        .collect();
+    ids.sort_unstable();
+    ids
+}
+
+/// The node key in a data directory: a new one, or one that has been moved to `node-<id>/`.
+pub(in crate::cli) fn node_key(data: &Path) -> Option<PathBuf> {
+    let numbered = || Some(identity::node_key_path(data, *local_ids(data).first()?));
+    Some(unnumbered_key_path(data))
+        .filter(|path| path.is_file())
+        .or_else(numbered)
+}
+
+/// Durably moves the node's key to the directory of its id.
+pub(in crate::cli) fn number_key(data: &Path, path: &Path, id: NodeId) -> Result<(), Failure> {
+    let numbered = identity::node_key_path(data, id);
+    if numbered.exists() && identity::read_key(&numbered)? != identity::read_key(path)? {
+        return Err(at(&numbered)(format!(
+            "holds another key than your card's, which is in {}; move away the one that you don't use",
+            path.display()
+        )));
+    }
+    identity::create_private_dir(&identity::node_dir(data, id)).map_err(at(data))?;
+    fs::rename(path, &numbered).map_err(at(path))?;
+    fs::File::open(identity::node_dir(data, id))
+        .and_then(|dir| dir.sync_all())
+        // Undo the rename, so that a retry repeats it. After a failed fsync, a second one may succeed without writing anything.
+        .inspect_err(|_| drop(fs::rename(&numbered, path)))
+        .map_err(at(data))
+}

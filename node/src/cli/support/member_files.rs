@@ -1,0 +1,353 @@
+//! Adds, updates and removes a node in a party's cluster file and in its bundle of certificates. Everything else in them stays as it is.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, Write as _};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use ledger::NodeId;
+use serde::Deserialize;
+use toml::{Spanned, Value};
+
+use super::local_nodes::at;
+use crate::cli::Failure;
+use server::base::config::{Cluster, Tls};
+use server::keys::identity::card::SignedCard;
+
+/// The name of the bundle, unless the cluster file names another as `tls.ca`.
+const BUNDLE: &str = "certificates.pem";
+const END: &str = "-----END CERTIFICATE-----";
+
+/// A table of the cluster file, with the positions of its header and its values.
+type Table = Spanned<BTreeMap<String, Spanned<Value>>>;
+
+#[derive(Deserialize)]
+struct Layout {
+    #[serde(default)]
+    node: Vec<Table>,
+    tls: Option<Table>,
+}
+
+impl Layout {
+    fn node(&self, id: NodeId) -> Option<&Table> {
+        let has_id = |table: &&Table| {
+            let found = table.get_ref().get("id").and_then(|id| id.get_ref().as_integer());
+            found == i64::try_from(id).ok()
+        };
+        self.node.iter().find(has_id)
+    }
+
+    fn ca(&self) -> Option<&Spanned<Value>> {
+        self.tls.as_ref()?.get_ref().get("ca")
+    }
+}
+
+/// The texts of both files. Changes are checked at once, and stored by [`MemberFiles::write`].
+pub(in crate::cli) struct MemberFiles {
+    path: PathBuf,
+    text: String,
+    /// The bundle's path and text, once it has been changed.
+    bundle: Option<(PathBuf, String)>,
+    /// Whether the cluster file is written first. Either way, repeating an interrupted command completes it.
+    shrinks: bool,
+}
+
+/// The files that a command may write for this cluster file.
+pub(in crate::cli) fn paths(cluster_file: &Path) -> Vec<PathBuf> {
+    let named = Tls::read(cluster_file).ok().and_then(|tls| tls.ca);
+    vec![
+        cluster_file.to_owned(),
+        named.unwrap_or_else(|| cluster_file.with_file_name(BUNDLE)),
+    ]
+}
+
+impl MemberFiles {
+    /// The files of a cluster file that is yet to be written.
+    pub(in crate::cli) fn new(path: &Path, text: String) -> Self {
+        MemberFiles {
+            path: path.to_owned(),
+            text,
+            bundle: None,
+            shrinks: false,
+        }
+    }
+
+    pub(in crate::cli) fn read(path: &Path) -> Result<Self, Failure> {
+        Ok(Self::new(path, study::toml_file::read(path).map_err(at(path))?))
+    }
+
+    pub(in crate::cli) fn cluster(&self) -> Result<Cluster, Failure> {
+        Ok(Cluster::parse(&self.path.display().to_string(), &self.text)?)
+    }
+
+    /// Gives node `id` the addresses and the certificate of a card. A new section also gets the lines `options`.
+    pub(in crate::cli) fn put(
+        &mut self,
+        id: NodeId,
+        signed: &SignedCard,
+        options: &str,
+    ) -> Result<(), Failure> {
+        let card = &signed.card;
+        if self.layout()?.node(id).is_none() {
+            self.append(&(card.section(id) + options));
+        }
+        for (key, address) in [("api", &card.api), ("peer", &card.peer)] {
+            let layout = self.layout()?;
+            if let Some(old) = layout.node(id).and_then(|table| table.get_ref().get(key)) {
+                self.text
+                    .replace_range(old.span(), &Value::from(address.as_str()).to_string());
+            }
+        }
+        let pem = signed.certificate.as_ref().map(|certificate| certificate.pem());
+        self.set_certificate(id, pem.as_deref())?;
+        self.cluster().map(drop)
+    }
+
+    /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are the operator's to remove.
+    pub(in crate::cli) fn remove(&mut self, id: NodeId) -> Result<bool, Failure> {
+        self.set_certificate(id, None)?;
+        if self.bundle.is_none() {
+            return Ok(false);
+        }
+        if let Some(table) = self.layout()?.node(id) {
+            let ends = table.get_ref().values().map(|value| value.span().end);
+            let lines = whole_lines(
+                &self.text,
+                table.span().start..ends.max().unwrap_or(table.span().end),
+            );
+            // The comment above the section names its party.
+            let start = ["#", "\n"].into_iter().fold(lines.start, |start, first| {
+                let previous =
+                    whole_lines(&self.text, start.saturating_sub(1)..start.saturating_sub(1)).start;
+                if self.text[previous..start].starts_with(first) {
+                    previous
+                } else {
+                    start
+                }
+            });
+            self.text.replace_range(start..lines.end, "");
+        }
+        self.shrinks = true;
+        self.cluster().map(|_| true)
+    }
+
+    /// Replaces or drops the certificate that follows the line `# node ID` in the bundle.
+    fn set_certificate(&mut self, id: NodeId, pem: Option<&str>) -> Result<(), Failure> {
+        let layout = self.layout()?;
+        let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
+        let path = self.path.with_file_name(named.unwrap_or(BUNDLE));
+        let mut bundle = match (&self.bundle, named) {
+            (Some((_, text)), _) => text.clone(),
+            (None, Some(_)) => fs::read_to_string(&path).map_err(at(&path))?,
+            (None, None) => String::new(),
+        };
+        let label = format!("# node {id}\n");
+        let old = format!("\n{bundle}").find(&format!("\n{label}"));
+        let old = old.and_then(|start| Some(whole_lines(&bundle, start..start + bundle[start..].find(END)?)));
+        if old.is_none() && pem.is_none() {
+            return Ok(());
+        }
+        if named.is_some_and(|name| Path::new(name).is_absolute()) {
+            return Err(at(&self.path)(format!(
+                "tls.ca names {}, which other programs may use; name a copy beside the cluster file instead, and try again",
+                path.display()
+            )));
+        }
+        // A bundle that an earlier attempt left behind is replaced.
+        if named.is_none()
+            && fs::read(&path).is_ok_and(|found| !found.is_empty() && !found.starts_with(b"# node "))
+        {
+            return Err(at(&path)(
+                "exists; move it away, or name it as tls.ca in the cluster file",
+            ));
+        }
+        if !bundle.is_empty() && !bundle.ends_with('\n') {
+            bundle.push('\n');
+        }
+        let entry = pem.map(|pem| label + pem).unwrap_or_default();
+        bundle.replace_range(old.unwrap_or(bundle.len()..bundle.len()), &entry);
+
+        let line = format!("ca = \"{BUNDLE}\"\n");
+        match (&layout.tls, layout.ca()) {
+            // Clients refuse a bundle without certificates.
+            (_, Some(ca)) if !bundle.contains(END) => {
+                self.text.replace_range(whole_lines(&self.text, ca.span()), "")
+            }
+            (_, Some(_)) => {}
+            (Some(tls), None) => {
+                self.append("");
+                let header = whole_lines(&self.text, tls.span().start..tls.span().start);
+                self.text.insert_str(header.end, &line);
+            }
+            (None, None) => self.append(&format!(
+                "\n# The certificates from the nodes' cards.\n[tls]\n{line}"
+            )),
+        }
+        self.bundle = Some((path, bundle));
+        Ok(())
+    }
+
+    pub(in crate::cli) fn write(&self) -> Result<(), Failure> {
+        let mut files = Vec::from_iter(self.bundle.iter().map(|(path, text)| (path, text)));
+        files.insert(
+            if self.shrinks { 0 } else { files.len() },
+            (&self.path, &self.text),
+        );
+        files
+            .into_iter()
+            .try_for_each(|(path, text)| replace(path, text).map_err(at(path)))
+    }
+
+    pub(in crate::cli) fn append(&mut self, lines: &str) {
+        if !self.text.ends_with('\n') {
+            self.text.push('\n');
+        }
+        self.text.push_str(lines);
+    }
+
+    fn layout(&self) -> Result<Layout, Failure> {
+        toml::from_str(&self.text).map_err(|error: toml::de::Error| {
+            at(&self.path)(format!(
+                "can't be updated ({}); write each node as a [[node]] section, and [tls] as a section too",
+                error.message().trim()
+            ))
+        })
+    }
+}
+
+/// Widens a range of a text to the lines that it touches, with their line ends.
+fn whole_lines(text: &str, range: Range<usize>) -> Range<usize> {
+    let start = text[..range.start].rfind('\n').map_or(0, |newline| newline + 1);
+    let end = text[range.end..]
+        .find('\n')
+        .map_or(text.len(), |newline| range.end + newline + 1);
+    start..end
+}
+
+/// Gives a file this text, atomically and durably. It keeps its permissions, and a symbolic link keeps pointing to it.
+pub(in crate::cli) fn replace(path: &Path, text: &str) -> io::Result<()> {
+    if fs::read(path).is_ok_and(|old| old == text.as_bytes()) {
+        return Ok(());
+    }
+    let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
+    let draft = path.with_added_extension("draft");
+    // A draft that a crash left behind was never used. Creating a new one also never follows a link.
+    let _ = fs::remove_file(&draft);
+    let mut file = fs::File::create_new(&draft)?;
+    if let Ok(old) = fs::metadata(&path) {
+        file.set_permissions(old.permissions())?;
+    }
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(&draft, &path)?;
+    fs::File::open(path.with_file_name(""))?.sync_all()
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::Timestamp;
+    use server::keys::identity::card::Card;
+    use server::keys::identity::host_certificate::HostCertificate;
+
+    use super::*;
+
+    const ONE: &str = "# mine\n[[node]]\nid = 1 # first\napi = 'a:1'\npeer = 'a:2'\nbind_api = '0.0.0.0:1'\n";
+
+    fn card(host: &str) -> SignedCard {
+        let [node, admin] = [1, 2].map(|seed| ed25519_dalek::SigningKey::from_bytes(&[seed; 32]));
+        let (api, peer, now) = (format!("https://{host}:1"), format!("{host}:2"), Timestamp::ZERO);
+        let new = HostCertificate::generate(&api, now).expect("a certificate");
+        let text = Card::issue_with_certificate(
+            host,
+            (&api, &peer),
+            now,
+            [&node, &admin],
+            3,
+            Some(&new.certificate),
+        );
+        Card::parse_signed(&text.expect("a card")).expect("valid")
+    }
+
+    /// Applies a change to the files in a directory, and returns their texts.
+    fn change(
+        file: &Path,
+        edit: impl FnOnce(&mut MemberFiles) -> Result<(), Failure>,
+    ) -> Result<[String; 2], Failure> {
+        let mut files = MemberFiles::read(file)?;
+        edit(&mut files)?;
+        files.write()?;
+        let paths = paths(file);
+        Ok([0, 1].map(|place| fs::read_to_string(&paths[place]).unwrap_or_default()))
+    }
+
+    #[test]
+    fn a_node_is_added_moved_and_removed_and_nothing_else_changes() {
+        let own = card("own").certificate.expect("a certificate").pem();
+        for (rest, bundle) in [
+            ("", ""),
+            ("[seal]\nauto = true", ""),
+            ("[tls]", ""),
+            ("[tls] # ours\npeers = 'required'\n", ""),
+            ("[tls]\nca = 'ca.pem'\n", own.trim_end()),
+        ] {
+            let dir = tempfile::tempdir().expect("a directory");
+            let (file, before) = (dir.path().join("c.toml"), format!("{ONE}{rest}"));
+            fs::write(&file, &before).expect("written");
+            fs::write(dir.path().join("ca.pem"), bundle).expect("written");
+            let (mill, moved, dairy) = (card("mill"), card("moved"), card("dairy"));
+            let pem = |card: &SignedCard| card.certificate.as_ref().expect("a certificate").pem();
+            let put = |id, card| change(&file, |files| files.put(id, card, "genesis = false\n"));
+
+            put(41, &dairy).expect("added");
+            let added = put(4, &mill).expect("added");
+            assert_eq!(put(4, &mill).expect("repeated"), added);
+            assert!(put(5, &mill).is_err(), "its addresses are taken");
+            let [_, trusted] = put(4, &moved).expect("moved");
+            assert!(
+                trusted.contains(&pem(&moved)) && !trusted.contains(&pem(&mill)) && trusted.contains(bundle)
+            );
+            let node = Cluster::read(&file).expect("valid").nodes[1].clone();
+            assert_eq!(
+                (node.id, &*node.api, &*node.peer, node.genesis),
+                (4, "https://moved:1", "moved:2", false)
+            );
+
+            let remove = |id, is_found| {
+                change(&file, |files| {
+                    files.remove(id).map(|found| assert_eq!(found, is_found))
+                })
+            };
+            remove(1, false).expect("left alone");
+            let [text, trusted] = remove(4, true).expect("removed");
+            assert!(
+                !text.contains("mill") && trusted.contains(&pem(&dairy)) && !trusted.contains(&pem(&moved))
+            );
+            let [text, trusted] = remove(41, true).expect("removed");
+            assert!(text.starts_with(&before), "{text}");
+            assert_eq!(trusted.trim_end(), bundle);
+            assert_eq!(Cluster::read(&file).expect("valid").nodes.len(), 1);
+            assert_eq!(Tls::read(&file).expect("valid").ca.is_some(), !bundle.is_empty());
+        }
+    }
+
+    #[test]
+    fn files_that_are_not_ours_to_edit_stay_as_they_are() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (file, foreign) = (dir.path().join("c.toml"), dir.path().join(BUNDLE));
+        fs::write(&foreign, "another program's").expect("written");
+        for text in [
+            ONE.to_owned(),
+            format!("{ONE}[tls]\nca = {foreign:?}\n"),
+            "node = [{id = 1, api = 'a:1', peer = 'a:2'}]\n".to_owned(),
+        ] {
+            fs::write(&file, &text).expect("written");
+            assert!(
+                change(&file, |files| files.put(4, &card("mill"), "")).is_err(),
+                "{text}"
+            );
+            assert_eq!(fs::read_to_string(&file).expect("there"), text);
+            assert_eq!(fs::read_to_string(&foreign).expect("there"), "another program's");
+        }
+    }
+}

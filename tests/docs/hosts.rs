@@ -1,0 +1,72 @@
+//! Turns a guide for several hosts into examples for one shell. Each host gets a folder and a loopback address.
+
+use regex::Regex;
+
+use super::page::Page;
+
+/// `on` enters a host's folder, `lose` ends its node, and `healthy` waits until `gridseal status` succeeds there.
+const HELPERS: &str = r#"
+top=$PWD/hosts
+declare -A nodes
+on() { mkdir -p "$top/$1" && cd "$top/$1"; }
+lose() { kill -9 "${nodes[$1]}"; unset "nodes[$1]"; }
+fingerprint() { gridseal keys show --data ../factory/data | sed -n 's/.*with the fingerprint //p'; }
+healthy() {
+    for host in "${!nodes[@]}"; do
+        on "$host"
+        local end=$((SECONDS + 120))
+        until gridseal status >status.log 2>&1; do
+            kill -0 "${nodes[$host]}" && ((SECONDS < end)) || { cat status.log node.log >&2; return 1; }
+            sleep 0.5
+        done
+    done
+}
+"#;
+
+/// The page with each line of its examples run on the hosts that the preceding `# on HOST, HOST` names. After an example that has
+/// started a node or given out a card, all hosts must be healthy.
+pub(super) fn on_one_machine(page: &Page) -> Page {
+    // A port that is reserved for this process makes the addresses unique, so that the guide's own ports are free there.
+    let reserved = local_cluster::free_address().expect("a free port");
+    let port: u16 = reserved
+        .rsplit(':')
+        .next()
+        .and_then(|port| port.parse().ok())
+        .expect("a port");
+    let [high, low] = port.to_be_bytes();
+    let card = Regex::new(r"\w+\.card").expect("an expression");
+    let (mut text, mut all) = (format!("```sh drill\n{HELPERS}```\n"), Vec::new());
+    for block in page.blocks().iter().filter(|block| block.note == "drill") {
+        let (mut script, mut hosts) = (String::new(), Vec::new());
+        if block.body.contains("member remove --id 3") {
+            script += "lose grid\n";
+        }
+        for line in block.body.lines() {
+            if let Some(named) = line.strip_prefix("# on ") {
+                hosts = named.split(", ").collect();
+                all.extend(hosts.iter().map(|host| (*host).to_owned()));
+                continue;
+            }
+            for host in &hosts {
+                let number = 1 + all.iter().position(|known| known == host).expect("listed");
+                let command = card
+                    .replace_all(line, "../$0")
+                    .replace(&format!("{host}.example"), &format!("127.{high}.{low}.{number}"))
+                    .replace("FINGERPRINT", "$(fingerprint)")
+                    .replace("BACKUP", "../grid/data");
+                script += &match command.starts_with("gridseal node") {
+                    true => format!("on {host}; {command} 2>node.log & nodes[{host}]=$!\n"),
+                    false => format!("on {host}; {command}\n"),
+                };
+            }
+        }
+        if block.body.contains("gridseal node") || block.body.contains("--renew") {
+            script += "healthy\n";
+        }
+        text += &format!("```sh drill\n{script}```\n");
+    }
+    Page {
+        name: page.name.clone(),
+        text,
+    }
+}
