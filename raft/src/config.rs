@@ -130,8 +130,8 @@ pub struct Timing {
     pub election_max: Duration,
     /// The timeout for connecting, including the handshake. Default 500 ms.
     pub connect: Duration,
-    /// The timeout for the oldest outstanding append, including the peer's sync but not the transmission. Default 2 s, to allow
-    /// for slow disks; failures are detected by heartbeats.
+    /// The timeout for a vote and for the oldest outstanding append, including the peer's sync but not the transmission. Default 2 s,
+    /// to allow for slow disks; failures are detected by heartbeats.
     pub append: Duration,
     /// The timeout for sending one snapshot chunk, and for installing after the last. Default 10 s.
     pub snapshot_chunk: Duration,

@@ -17,6 +17,7 @@ mod read;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::{Stream, stream};
 use openraft::OptionalSend;
@@ -24,6 +25,7 @@ use openraft::errors::LeaderChanged;
 use openraft::storage::{IOFlushed, LeaderBoundedStreamError, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use self::index::Index;
 use crate::codec;
@@ -40,6 +42,19 @@ pub(crate) struct LogStore {
     identity: Identity,
     /// The maximum payload size of one read, in bytes.
     chunk_bytes: usize,
+    vote_write: Arc<Mutex<VoteWrite>>,
+}
+
+/// The latest write of a vote by this process.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum VoteWrite {
+    #[default]
+    Never,
+    Running,
+    Done {
+        at: Instant,
+        took: Duration,
+    },
 }
 
 /// The callback for a disk failure.
@@ -81,7 +96,12 @@ impl LogStore {
             writer,
             identity,
             chunk_bytes: policy.max_batch_bytes,
+            vote_write: Arc::default(),
         })
+    }
+
+    pub(crate) fn vote_write(&self) -> VoteWrite {
+        *self.vote_write.lock()
     }
 
     /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that size.
@@ -314,8 +334,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let (tx, rx) = oneshot::channel();
+        let began = Instant::now();
+        *self.vote_write.lock() = VoteWrite::Running;
         self.writer.send(Op::Vote(*vote, tx))?;
         rx.await.map_err(|_| gone())??;
+        let (at, took) = (Instant::now(), began.elapsed());
+        *self.vote_write.lock() = VoteWrite::Done { at, took };
         self.index.lock().vote = Some(*vote);
         Ok(())
     }

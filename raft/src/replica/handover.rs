@@ -14,11 +14,17 @@ use tokio::time::timeout;
 use super::Replica;
 use crate::error::ChangeError;
 use crate::status::{Role, Status};
-use crate::transport::{Query, is_quorum};
+use crate::transport::{Cause, Query, is_quorum};
 
 /// The maximum time that a shutdown looks for a successor, and then waits for it. The other nodes may be shutting down too.
 const SHUTDOWN_SEARCH: Duration = Duration::from_secs(2);
 const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
+
+/// A leader that can't replicate delays its own campaigns for this many append timeouts. That is enough for an election among slow
+/// disks. It must not be for ever, because the others may yet fail, and its log may then be the only one that can win.
+const GIVE_WAY_APPENDS: u32 = 5;
+/// Stands for the leader in a set of voters whose majority must be reached without it.
+const NOBODY: u64 = u64::MAX;
 
 /// The links that a successor needs with a majority.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -27,6 +33,8 @@ enum Reach {
     Outbound,
     /// They can also dial it, and so forward their clients' requests.
     TwoWay,
+    /// It can dial a majority that doesn't include the leader. It then needs neither the leader's newest entries nor its vote.
+    WithoutLeader,
 }
 
 impl Replica {
@@ -42,7 +50,11 @@ impl Replica {
                 return Ok(status.id);
             }
             let successor = self.find_successor(&status, to, Reach::Outbound).await;
-            self.hand_over(successor.map_err(ChangeError::Refused)?).await
+            let successor = successor.map_err(ChangeError::Refused)?;
+            match to {
+                Some(_) => self.hand_over(successor).await,
+                None => self.resign(successor, self.timing().append).await,
+            }
         })
     }
 
@@ -53,8 +65,32 @@ impl Replica {
         Box::pin(async move {
             let status = self.leader_status()?;
             let successor = self.find_successor(&status, None, Reach::TwoWay).await;
-            self.hand_over(successor.map_err(ChangeError::Refused)?).await
+            let successor = successor.map_err(ChangeError::Refused)?;
+            self.resign(successor, self.timing().append).await
         })
+    }
+
+    /// On a leader whose entries don't arrive: stops leading, if the other voters can elect one of them. The entries that only this
+    /// node has are lost then; none of them was committed.
+    ///
+    /// # Errors
+    /// As [`Replica::transfer_leader`].
+    #[doc(hidden)]
+    pub fn give_way(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
+        Box::pin(async move {
+            let status = self.leader_status()?;
+            let successor = self.find_successor(&status, None, Reach::WithoutLeader).await;
+            let successor = successor.map_err(ChangeError::Refused)?;
+            // The successor ignores the transfer, because it lacks entries. But the heartbeats stop, so an ordinary election follows.
+            self.resign(successor, GIVE_WAY_APPENDS * self.timing().append)
+                .await
+        })
+    }
+
+    /// On the leader: the members to which entries or snapshots have timed out repeatedly, without any arriving since.
+    #[doc(hidden)]
+    pub fn timed_out_members(&self, term: u64) -> BTreeSet<u64> {
+        self.0.context.append_timeouts.repeated(term)
     }
 
     /// Reports whether this node's disk hangs. While it does, a transfer neither chooses this node nor counts on its vote.
@@ -97,24 +133,29 @@ impl Replica {
             });
         }
         let check = |node| async move {
+            if reach == Reach::WithoutLeader {
+                let replace = |voter: &u64| if *voter == status.id { NOBODY } else { *voter };
+                let others = status.voters.iter().map(|set| set.iter().map(replace).collect());
+                return (node, self.check_links(&Vec::from_iter(others), node).await);
+            }
             let two_way = async {
                 match reach {
-                    Reach::Outbound => Ok(()),
+                    Reach::Outbound | Reach::WithoutLeader => Ok(()),
                     Reach::TwoWay => self.check_two_way_links(status, node).await,
                 }
             };
             let checks = try_join3(
-                self.check_links(status, node),
+                self.check_links(&status.voters, node),
                 two_way,
                 self.check_log(status, node),
             );
-            (node, checks.await)
+            (node, checks.await.map(drop))
         };
         let mut checks: FuturesUnordered<_> = candidates.into_iter().map(check).collect();
         let mut reasons = Vec::new();
         while let Some((node, checked)) = checks.next().await {
             match checked {
-                Ok(_) => return Ok(node),
+                Ok(()) => return Ok(node),
                 Err(why) => reasons.push(format!("node {node} {why}")),
             }
         }
@@ -122,19 +163,16 @@ impl Replica {
         Err(reasons.join("; "))
     }
 
-    async fn check_links(&self, status: &Status, node: u64) -> Result<(), String> {
-        match self
-            .survey()
-            .ask(node, Query::Majority(status.voters.clone()))
-            .await
-        {
+    async fn check_links(&self, voters: &[BTreeSet<u64>], node: u64) -> Result<(), String> {
+        match self.survey().ask(node, Query::Majority(voters.to_vec())).await {
             Err(error) => Err(format!("can't be reached ({error})")),
             Ok(Some(report)) if !report.can_lead => {
                 Err("is in quarantine, has a hung disk or has reported a fault".into())
             }
-            Ok(Some(report)) if !is_quorum(&status.voters, &report.reached) => {
-                let voters: BTreeSet<u64> = status.voters.iter().flatten().copied().collect();
-                let lacking = Vec::from_iter(voters.difference(&report.reached));
+            Ok(Some(report)) if !is_quorum(voters, &report.reached) => {
+                let voters: BTreeSet<u64> = voters.iter().flatten().copied().collect();
+                let lacking = voters.difference(&report.reached);
+                let lacking = Vec::from_iter(lacking.filter(|voter| **voter != NOBODY));
                 Err(format!(
                     "can't win an election, because it can't get the votes of nodes {lacking:?}"
                 ))
@@ -178,9 +216,17 @@ impl Replica {
         }
     }
 
+    /// Hands over, and stays out of the election for `hold`. It would otherwise win again whenever the others' disks are slower.
+    async fn resign(&self, to: u64, hold: Duration) -> Result<u64, ChangeError> {
+        self.leader_status()?;
+        self.0.context.pacing.hold(hold);
+        self.hand_over(to).await
+    }
+
     /// Transfers leadership without checking the successor.
     pub(crate) async fn hand_over(&self, to: u64) -> Result<u64, ChangeError> {
         let Status { id: me, term, .. } = self.leader_status()?;
+        self.0.context.vacancy.note(Cause::HandedOver);
         let transfer = self
             .0
             .seeds

@@ -18,6 +18,7 @@ mod admission;
 mod barrier;
 mod check_quorum;
 mod handover;
+mod leader_log;
 mod lease_gate;
 mod links;
 mod membership;
@@ -65,8 +66,8 @@ use crate::state_machine::{Capture, StateMachine};
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, CallClient, ClientFactory, Context, Installer, LastHeard, PreVoteConnections, Quarantine,
-    Reachability, RegisteredAddresses, Rejections, Server, Stage,
+    self, AppendTimeouts, CallClient, ClientFactory, Context, Installer, LastHeard, Pacing,
+    PreVoteConnections, Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage, Vacancy,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -216,6 +217,9 @@ impl Replica {
                 pins,
                 reachability: Reachability::default(),
                 last_heard: LastHeard::default(),
+                pacing: Pacing::default(),
+                vacancy: Vacancy::default(),
+                append_timeouts: AppendTimeouts::default(),
                 registered: RegisteredAddresses::default(),
                 rejections: Rejections::default(),
                 stage: if quarantined {
@@ -306,6 +310,7 @@ impl Replica {
                 Arc::clone(&context),
                 &config.snapshots,
             );
+            seeds.spawn(leader_log::run(Arc::clone(&context), status_rx.clone()));
             seeds.spawn(transport::greet_members(Arc::clone(&context), status_rx.clone()));
             if let Some(tls) = tls {
                 seeds.spawn(transport::follow_members(tls.clone(), status_rx.clone()));

@@ -9,7 +9,7 @@ use super::{Journal, Links};
 use crate::{ChangeError, Replica};
 
 /// A group that node 1 leads.
-async fn group(links: &Links, size: u64) -> Vec<Replica> {
+pub(super) async fn group(links: &Links, size: u64) -> Vec<Replica> {
     let replicas = founded(links, size, &Journal::default()).await;
     let (leader, _) = write(&Vec::from_iter(&replicas), "first").await;
     let leader = replicas.iter().find(|replica| replica.status().id == leader);

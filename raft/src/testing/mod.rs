@@ -4,6 +4,7 @@ mod attachments;
 mod conformance;
 mod delays;
 mod disk;
+mod elections;
 mod failed_syncs;
 mod handover;
 mod log_faults;

@@ -13,6 +13,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::network::{BoxStream, Listener, Network};
 
+/// The size in bytes above which a chunk is large.
+const MTU: usize = 1_400;
+
 type Backlogs = BTreeMap<String, mpsc::UnboundedSender<BoxStream>>;
 
 #[derive(Clone, Default)]
@@ -76,6 +79,8 @@ impl Listener for Pipe {
 pub(crate) struct Links {
     pub(super) network: MemoryNetwork,
     closed: Arc<watch::Sender<BTreeSet<(String, String)>>>,
+    /// The members whose large chunks are never delivered, nor anything after them on the same connection.
+    small_mtu: Arc<Mutex<BTreeSet<String>>>,
     /// The latency of each chunk.
     delay: Duration,
 }
@@ -109,6 +114,10 @@ impl Links {
         });
     }
 
+    pub(crate) fn lose_large_chunks_from(&self, from: &str) {
+        self.small_mtu.lock().insert(from.to_owned());
+    }
+
     /// Forwards bytes until either end closes. Chunks travel concurrently, so latency doesn't limit bandwidth.
     async fn carry(
         self,
@@ -132,6 +141,9 @@ impl Links {
         let arriving = async move {
             while let Some((at, bytes)) = arrives.recv().await {
                 sleep_until(at).await;
+                if bytes.len() > MTU && self.small_mtu.lock().contains(&way.0) {
+                    std::future::pending::<()>().await;
+                }
                 // Hold the bytes back while this direction is closed. The wait can't fail, because this task owns a sender.
                 let _ = closed.wait_for(|closed| !closed.contains(&way)).await;
                 to.write_all(&bytes).await?;

@@ -1,6 +1,6 @@
 //! The append lane: pipelined `AppendEntries` requests, with responses in the same order.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
@@ -13,6 +13,7 @@ use futures::{Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, Timeout, Unreachable};
 use openraft::network::RPCTypes;
 use openraft::raft::{AppendEntriesRequest, AppendResult};
+use parking_lot::Mutex;
 use tokio::io::ReadHalf;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, Sleep, sleep};
@@ -31,6 +32,32 @@ const WINDOW: usize = 32;
 const WINDOW_BYTES: usize = 8 << 20;
 
 type Answer = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
+
+/// By peer: a term, and how often entries or a snapshot have timed out in it since the peer last acknowledged any.
+#[derive(Default)]
+pub(crate) struct AppendTimeouts(Mutex<BTreeMap<u64, (u64, u32)>>);
+
+impl AppendTimeouts {
+    pub(super) fn add(&self, peer: u64, term: u64) {
+        let mut all = self.0.lock();
+        let known = all.entry(peer).or_default();
+        *known = (*known).max((term, 0));
+        if known.0 == term {
+            known.1 = known.1.saturating_add(1);
+        }
+    }
+
+    pub(super) fn clear(&self, peer: u64) {
+        self.0.lock().remove(&peer);
+    }
+
+    /// The peers with more than one timeout in this term. A single one may be due to a lost connection, or to a pause of this process.
+    pub(crate) fn repeated(&self, term: u64) -> BTreeSet<u64> {
+        let all = self.0.lock();
+        let repeated = all.iter().filter(|(_, (of, count))| *of == term && *count > 1);
+        repeated.map(|(peer, _)| *peer).collect()
+    }
+}
 
 /// The append connection to one peer, which outlives the sessions that use it.
 pub(super) struct AppendLane {
@@ -74,6 +101,8 @@ struct InFlight {
     bytes: usize,
     /// The peer's last matching log id once it accepts the request.
     end: Option<LogId>,
+    /// The leader's term, if the request has entries.
+    entries_in: Option<u64>,
 }
 
 /// The result of polling a session.
@@ -152,6 +181,9 @@ where
             }
             Err(SessionError::TimedOut) => {
                 self.ended = true;
+                if let Some(term) = self.open.iter().find_map(|open| open.entries_in) {
+                    self.lane.context.append_timeouts.add(self.lane.target, term);
+                }
                 let timeout = Timeout {
                     action: RPCTypes::AppendEntries,
                     id: self.lane.context.identity.node,
@@ -180,7 +212,12 @@ where
         frames.queue(wire::encode_append(forged.as_ref().unwrap_or(request)))?;
         let bytes = request.entries.iter().map(codec::entry_bytes).sum();
         let end = request.last_log_id();
-        self.open.push_back(InFlight { bytes, end });
+        let entries_in = (!request.entries.is_empty()).then_some(request.vote.leader_id.term);
+        self.open.push_back(InFlight {
+            bytes,
+            end,
+            entries_in,
+        });
         if self.open.len() == 1 {
             self.restart_deadline();
         }
@@ -235,11 +272,14 @@ where
         }
         if let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
             let frame = frame?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
-            if self.open.pop_front().is_none() {
+            let Some(answered) = self.open.pop_front() else {
                 return Poll::Ready(Err(io::Error::other(
                     "unexpected response: no request is outstanding",
                 )
                 .into()));
+            };
+            if answered.entries_in.is_some() {
+                self.lane.context.append_timeouts.clear(self.lane.target);
             }
             self.restart_deadline();
             let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;

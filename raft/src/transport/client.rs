@@ -24,7 +24,7 @@ use super::append::{AppendLane, Session};
 use super::dial::dial_with;
 use super::frame::Frames;
 use super::hello::Lane;
-use super::{Context, Stage, snapshot, wire, within};
+use super::{Cause, Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;
 use crate::codec;
 use crate::log_store::LogStore;
@@ -79,6 +79,7 @@ impl ClientFactory {
         let appends = AppendLane::new(Arc::clone(&self.context), target, addr.clone(), append_timeout);
         PeerClient {
             context: Arc::clone(&self.context),
+            log: self.log.clone(),
             target,
             addr: addr.clone(),
             appends: Mutex::new(appends),
@@ -91,6 +92,7 @@ impl ClientFactory {
 /// one.
 pub(crate) struct PeerClient {
     context: Arc<Context>,
+    log: LogStore,
     target: u64,
     addr: PeerAddr,
     /// The connection of the append lane. (The lock is never contended: it lets openraft share what only one task uses.)
@@ -129,6 +131,11 @@ impl PeerClient {
         let mut frames = within(deadline, "dialing", dialing)
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
+        // A voter syncs its vote before it responds, as it does an entry. openraft counts a late vote while its election is running.
+        let deadline = match kind {
+            VOTE => deadline.max(self.context.config.timing.append),
+            _ => deadline,
+        };
         let answer = within(deadline, "waiting for the response", frames.next())
             .await
             .map_err(|e| {
@@ -194,6 +201,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        let _open = self.context.pacing.open_request();
         self.control(VOTE, &wire::VoteRequest::from(request), &option)
             .await
     }
@@ -203,6 +211,11 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        self.context.vacancy.note(Cause::Silent);
+        if self.context.pacing.is_held() || self.context.is_election_open(&self.log) {
+            let why = "this node delays its campaign";
+            return Err(RPCError::Unreachable(Unreachable::from_string(why)));
+        }
         self.control(PRE_VOTE, &wire::VoteRequest::from(request), &option)
             .await
     }
@@ -228,6 +241,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             )));
         };
         let covered = snapshot.meta.last_log_id.map_or(0, |last| last.index());
+        let (term, timeouts) = (vote.leader_id.term, &self.context.append_timeouts);
         let _retained = RetainedLog::after(covered, &self.context);
         let mut withheld = self.context.withheld.subscribe();
         tokio::select! {
@@ -238,6 +252,11 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             }
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = snapshot::send(&self.context, self.target, &self.addr.0, vote, snapshot.meta, file) => {
+                match &sent {
+                    Ok(_) => timeouts.clear(self.target),
+                    Err(error) if error.kind() == io::ErrorKind::TimedOut => timeouts.add(self.target, term),
+                    Err(_) => {}
+                }
                 sent.map(SnapshotResponse::new)
                     .map_err(|e| StreamingError::Unreachable(Unreachable::new(&e)))
             }

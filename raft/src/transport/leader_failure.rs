@@ -15,9 +15,9 @@ use openraft::Raft;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 
-use super::Context;
 use super::dial::dial;
 use super::hello::Lane;
+use super::{Cause, Context};
 use crate::applier::Applier;
 use crate::types::{LeaderId, TypeConfig, Vote};
 
@@ -45,6 +45,9 @@ pub(super) async fn lost(context: &Context, raft: &Raft<TypeConfig, Applier>, pe
         return;
     }
     tracing::info!(leader = peer, "connection to the leader refused");
+    if leads(raft, peer).is_some() {
+        context.vacancy.note(Cause::Exited);
+    }
     // Expire the dead leader's lease by handling a leadership transfer in its name. The transfer's target is not this node, so it starts
     // no election.
     let released = raft

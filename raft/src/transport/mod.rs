@@ -61,6 +61,7 @@ mod handshake;
 mod hello;
 mod key_lookup;
 mod leader_failure;
+mod pacing;
 mod quarantine;
 mod reachability;
 mod refusal;
@@ -69,6 +70,7 @@ mod server;
 mod snapshot;
 mod survey;
 mod transfer;
+mod vacancy;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -86,18 +88,21 @@ use crate::checkpoint::{Forger, SnapshotVerifier};
 use crate::config::Config;
 use crate::disk_pins::DiskPins;
 use crate::fatal::FatalReporter;
+use crate::log_store::LogStore;
 use crate::network::Network;
 use crate::runtime::SeededSpawner;
 use crate::tls::PeerTls;
 use crate::types::{PeerAddr, TypeConfig};
 use crate::wal::Identity;
 
+pub(crate) use append::AppendTimeouts;
 pub(crate) use attachment::repair::run as repair_attachments;
 pub(crate) use call::CallClient;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
 pub(crate) use dial::RegisteredAddresses;
 pub(crate) use greeting::{greet, run as greet_members};
 pub(crate) use key_lookup::{follow_members, look_up as look_up_keys};
+pub(crate) use pacing::Pacing;
 pub use quarantine::Quarantine;
 pub(crate) use quarantine::run as quarantine;
 pub(crate) use reachability::Reachability;
@@ -106,6 +111,7 @@ pub(crate) use rejection::Rejections;
 pub(crate) use server::{Server, serve};
 pub(crate) use snapshot::install::Installer;
 pub(crate) use survey::{LastHeard, Links, Query, Survey, is_quorum};
+pub(crate) use vacancy::{Cause, Vacancy};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,6 +139,9 @@ pub(crate) struct Context {
     pub(crate) pins: DiskPins,
     pub(crate) reachability: Reachability,
     pub(crate) last_heard: LastHeard,
+    pub(crate) pacing: Pacing,
+    pub(crate) vacancy: Vacancy,
+    pub(crate) append_timeouts: AppendTimeouts,
     pub(crate) registered: RegisteredAddresses,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,
@@ -162,6 +171,12 @@ impl Context {
     /// Whether entries and snapshots from `peer` are accepted. A node that has forgotten its vote can't tell a deposed leader by its term.
     fn may_follow(&self, peer: u64) -> bool {
         self.stage() > Stage::CatchingUp || *self.confirmed_leader.lock() == Some(peer)
+    }
+
+    /// See [`Pacing::is_election_open`].
+    fn is_election_open(&self, log: &LogStore) -> bool {
+        self.pacing
+            .is_election_open(log.vote_write(), self.config.timing.append)
     }
 
     /// Moves on to a stage, unless the node is past it.

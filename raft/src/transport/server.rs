@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use openraft::Raft;
+use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::RaftError;
 use openraft::raft::VoteResponse;
 use serde::Serialize;
@@ -19,7 +20,7 @@ use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
 use super::snapshot::install::Installer;
 use super::survey::{LINKS, SURVEY, Survey};
-use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, wire, within};
+use super::{Cause, Context, Stage, append, attachment, call, fork_check, leader_failure, wire, within};
 use crate::applier::Applier;
 use crate::codec;
 use crate::log_store::LogStore;
@@ -105,7 +106,13 @@ impl Server {
     ) -> Result<VoteResponse<TypeConfig>, RaftError<TypeConfig>> {
         let own = self.raft.with_raft_state(|state| *state.vote_ref()).await?;
         match kind {
-            PRE_VOTE => self.raft.pre_vote(request.into_openraft(own)).await,
+            PRE_VOTE => {
+                let response = self.raft.pre_vote(request.into_openraft(own)).await?;
+                if response.vote_granted {
+                    self.context.vacancy.note(Cause::Silent);
+                }
+                Ok(response)
+            }
             _ => self.raft.vote(request.into_openraft(own)).await,
         }
     }
@@ -147,15 +154,21 @@ impl Server {
             }
             KEYS => key_lookup::answer(&self.context),
             _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),
+            PRE_VOTE if self.context.is_election_open(&self.log) => {
+                wire::failed("an election is in progress")
+            }
             VOTE | PRE_VOTE => {
                 let request = postcard::from_bytes(&content).map_err(malformed)?;
                 encode(self.vote(kind, request).await)
             }
-            TRANSFER => encode(
-                self.raft
-                    .handle_transfer_leader(postcard::from_bytes(&content).map_err(malformed)?)
-                    .await,
-            ),
+            TRANSFER => {
+                let request = postcard::from_bytes(&content).map_err(malformed)?;
+                // A request that comes after the successor's first entries would be taken for the cause of the next change.
+                if self.raft.metrics().borrow_watched().current_leader == Some(from) {
+                    self.context.vacancy.note(Cause::HandedOver);
+                }
+                encode(self.raft.handle_transfer_leader(request).await)
+            }
             _ => {
                 return Err(io::Error::new(
                     io::ErrorKind::InvalidData,

@@ -1,0 +1,147 @@
+//! Elections among slow disks, a leader whose entries don't arrive, and the log lines about new leaders.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::{Instant, sleep};
+
+use super::handover::group;
+use super::log_lines::Lines;
+use super::replica_faults::{config, members, start_with, write};
+use super::{Journal, Links, MemoryDisk};
+use crate::{ChangeError, Replica, Role};
+
+fn isolate(links: &Links, node: u64, size: u64) {
+    for other in 1..=size {
+        links.close(&format!("node{node}"), &format!("node{other}"));
+        links.close(&format!("node{other}"), &format!("node{node}"));
+    }
+}
+
+/// How long writes take to resume after node 1 has led and is isolated. The other nodes' syncs take these milliseconds.
+async fn failover(sync_ms: &[u64]) -> Duration {
+    let (links, size) = (Links::default(), sync_ms.len() as u64 + 1);
+    let disks = Vec::from_iter((0..size).map(|_| MemoryDisk::default()));
+    let mut replicas = Vec::new();
+    for (id, disk) in (1..).zip(&disks) {
+        let network = Arc::new(links.of(&format!("node{id}")));
+        let replica = start_with(config(id), disk, network, &Journal::default()).await;
+        replicas.push(replica.expect("an empty disk"));
+    }
+    replicas[0].initialize(members(1..=size)).await.expect("a member");
+    assert_eq!(write(&[&replicas[0]], "first").await.0, 1);
+    sleep(Duration::from_secs(1)).await;
+    for (disk, ms) in disks[1..].iter().zip(sync_ms) {
+        disk.slow(Duration::from_millis(*ms));
+    }
+    isolate(&links, 1, size);
+    let began = Instant::now();
+    write(&Vec::from_iter(&replicas[1..]), "second").await;
+    began.elapsed()
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_mix_of_quick_and_slow_disks_elects_a_leader() {
+    const SYNC_MS: [u64; 3] = [1, 400, 1_000];
+    for others in [2, 3, 4] {
+        for mix in 0..3usize.pow(others) {
+            let sync_ms = Vec::from_iter((0..others).map(|place| SYNC_MS[mix / 3usize.pow(place) % 3]));
+            // Ties go to the higher id, so the order matters. Both extremes are tried.
+            if sync_ms.is_sorted() || sync_ms.iter().rev().is_sorted() {
+                let took = failover(&sync_ms).await;
+                assert!(took < Duration::from_secs(15), "{sync_ms:?}: {took:?}");
+            }
+        }
+    }
+}
+
+/// Has node 1 append an entry that reaches nobody, and waits until that has timed out repeatedly.
+async fn stall(links: &Links, leader: &Replica) {
+    links.lose_large_chunks_from("node1");
+    write(&[leader], "small entries still arrive").await;
+    assert_eq!(leader.timed_out_members(leader.status().term), BTreeSet::new());
+    assert!(leader.propose(vec![Bytes::from(vec![7; 4_000])]).await.is_err());
+    assert_eq!(leader.status().role, Role::Leader);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_whose_entries_time_out_gives_way() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    stall(&links, &replicas[0]).await;
+    let term = replicas[0].status().term;
+    assert_eq!(replicas[0].timed_out_members(term), [2, 3].into());
+    assert_eq!(replicas[0].timed_out_members(term + 1), BTreeSet::new());
+    let result = replicas[0].give_way().await;
+    assert!(
+        matches!(result, Ok(2 | 3) | Err(ChangeError::Unknown(_))),
+        "{result:?}"
+    );
+    assert_ne!(write(&Vec::from_iter(&replicas), "resumed").await.0, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_stays_if_the_others_cannot_elect_a_leader_without_it() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    replicas[2].shutdown().await.expect("a healthy disk");
+    stall(&links, &replicas[0]).await;
+    let result = replicas[0].give_way().await;
+    assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
+    replicas[0].read_barrier().await.expect("it still serves reads");
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_campaigns_again_after_a_while_if_only_its_log_can_win() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    stall(&links, &replicas[0]).await;
+    let term = replicas[0].status().term;
+    let fail = async {
+        sleep(Duration::from_millis(100)).await;
+        isolate(&links, 3, 3);
+    };
+    let (result, ()) = tokio::join!(replicas[0].give_way(), fail);
+    assert!(matches!(result, Err(ChangeError::Unknown(_))), "{result:?}");
+    sleep(Duration::from_secs(7)).await;
+    assert_eq!(replicas[0].status().term, term);
+    sleep(Duration::from_secs(4)).await;
+    let status = replicas[0].status();
+    assert!(status.role == Role::Leader && status.term > term, "{status:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_node_logs_a_new_leader_once_with_the_reason() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    sleep(Duration::from_secs(1)).await;
+    let (lines, _guard) = Lines::capture();
+    let assert_logged = |nodes: usize, leader: &Replica, previous: u64, reason: &str| {
+        let mut logged = lines.take();
+        logged.retain(|line| line.contains("leader_log"));
+        let status = leader.status();
+        let (id, term) = (status.id, status.term);
+        let end = format!("leader={id} term={term} previous={previous} reason=\"the previous {reason}\"");
+        assert!(logged.iter().all(|line| line.ends_with(&end)), "{logged:#?}");
+        let own = logged.iter().filter(|line| line.contains("became the leader"));
+        assert_eq!((logged.len(), own.count()), (nodes, 1), "{logged:#?}");
+    };
+    assert_eq!(replicas[0].transfer_leader(Some(2)).await, Ok(2));
+    sleep(Duration::from_secs(1)).await;
+    assert_logged(3, &replicas[1], 1, "leader handed over");
+
+    sleep(Duration::from_secs(30)).await;
+    assert_eq!(lines.take(), [""; 0], "an idle group logs nothing");
+
+    isolate(&links, 2, 3);
+    let (leader, _) = write(&[&replicas[0], &replicas[2]], "without node 2").await;
+    sleep(Duration::from_secs(1)).await;
+    assert_logged(
+        2,
+        &replicas[leader as usize - 1],
+        2,
+        "leader's heartbeats stopped",
+    );
+}

@@ -1,0 +1,47 @@
+//! Remembers why this node believes that a leadership has ended, for the log line about the next one.
+
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// How long a pre-vote is evidence of a silent leader. Pre-votes repeat until there is a new one, so an older one had no effect.
+const PRE_VOTE_VALID: Duration = Duration::from_secs(15);
+
+/// Why a leadership ended. Within a term, a later variant explains the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Cause {
+    /// This node has requested or granted a pre-vote.
+    Silent,
+    /// The leader's port refused a connection.
+    Exited,
+    /// The leader has begun a transfer.
+    HandedOver,
+}
+
+impl Cause {
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Cause::Silent => "the previous leader's heartbeats stopped",
+            Cause::Exited => "the previous leader's port refused connections",
+            Cause::HandedOver => "the previous leader handed over",
+        }
+    }
+}
+
+/// The best evidence since the newest leader was seen.
+#[derive(Default)]
+pub(crate) struct Vacancy(Mutex<Option<(Cause, Instant)>>);
+
+impl Vacancy {
+    pub(crate) fn note(&self, cause: Cause) {
+        let mut known = self.0.lock();
+        *known = (*known).max(Some((cause, Instant::now())));
+    }
+
+    /// Returns the cause, if there is one, and forgets it.
+    pub(crate) fn take(&self) -> Option<Cause> {
+        let (cause, at) = self.0.lock().take()?;
+        (cause != Cause::Silent || at.elapsed() < PRE_VOTE_VALID).then_some(cause)
+    }
+}
