@@ -13,6 +13,8 @@ tests:
       - {series: 'gridseal_ready{job="gridseal",instance="bad"}', values: '0+0x15'}
       - {series: 'gridseal_peer_reachable{job="gridseal",instance="good"}', values: '1+0x15'}
       - {series: 'gridseal_peer_reachable{job="gridseal",instance="bad"}', values: '0+0x15'}
+      - {series: 'gridseal_replication_stalled{job="gridseal",instance="good"}', values: '0+0x13 1 1'}
+      - {series: 'gridseal_replication_stalled{job="gridseal",instance="bad"}', values: '1+0x15'}
       - {series: 'gridseal_recent_elections{job="gridseal",instance="good"}', values: '3+0x15'}
       - {series: 'gridseal_recent_elections{job="gridseal",instance="bad"}', values: '4+0x15'}
       - {series: 'gridseal_committed_index{job="gridseal",instance="good"}', values: '10+0x15'}
@@ -64,6 +66,7 @@ tests:
           - {labels: '{alertname="GridSealNoMajority",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealNotReady",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealPeerUnreachable",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealReplicationStalled",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealFrequentElections",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealBehind",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealUncertified",instance="bad"}', value: 1}

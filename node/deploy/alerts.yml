@@ -31,6 +31,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The node can't reach the member in the label `peer`.
+      - alert: GridSealReplicationStalled
+        expr: gridseal_replication_stalled > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The node gets the leader's heartbeats but no log entries. Unless it is receiving a large snapshot, check the network's MTU.
       - alert: GridSealFrequentElections
         expr: gridseal_recent_elections > 3
         labels: {severity: warning}

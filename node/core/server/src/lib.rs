@@ -21,6 +21,7 @@ mod compat;
 pub mod fault_injection;
 pub mod gateway;
 pub mod keys;
+mod leadership;
 mod limits;
 pub mod metrics;
 pub mod runtime;

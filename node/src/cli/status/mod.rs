@@ -75,7 +75,14 @@ impl Status {
         let stuck = stuck(&client, &reports, &cut_off).await;
         let mut problems = problems::find(&statuses, &listed, &stuck, &cut_off);
         problems.extend(links::problems(&statuses, &causes));
-        problems.extend(leadership);
+        // A stuck follower has its leader, and waiting won't help it.
+        let follows = |node: &u64| {
+            statuses
+                .iter()
+                .any(|status| status.node == *node && status.leader.is_some())
+        };
+        let is_explained = |problem: &Problem| stuck.contains(&problem.node) && follows(&problem.node);
+        problems.extend(leadership.into_iter().filter(|problem| !is_explained(problem)));
         problems.extend(causes.problems());
         if self.json {
             let with_problems = |(place, report): (usize, &Report)| {

@@ -313,8 +313,8 @@ fn behind(status: &Status, all: &[&Status]) -> Problem {
         None if status.applied < status.committed => {
             "it has entries that it hasn't applied; unless it is sealing a large epoch, check its log and its disk".to_owned()
         }
-        None => "no entries arrive; unless it is receiving a large snapshot, check its log, its disk, and that it is a member that the \
-                 leader reaches"
+        None => "no entries arrive; unless it is receiving a large snapshot, check its log, its disk, the MTU of its path to the leader, \
+                 and that it is a member that the leader reaches"
             .to_owned(),
     };
     let committed = all.iter().map(|other| other.committed).max();

@@ -392,7 +392,7 @@ pub struct Health {
     pub unendorsed: usize,
     /// The certification of snapshots.
     pub(crate) checkpoints: CheckpointStatus,
-    /// What has stopped sealing or certification.
+    /// What has stopped replication, sealing or certification.
     pub(crate) stalls: Stalls,
     /// Whether this node is set to seal automatically, and has no key that may.
     pub(crate) needs_gateway_key: bool,
@@ -414,9 +414,11 @@ pub struct Health {
     pub jump_blocked_by: Vec<NodeId>,
 }
 
-/// What has stopped sealing or certification, as far as a node knows.
+/// What has stopped replication, sealing or certification, as far as a node knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stalls {
+    /// On a follower: the leader whose heartbeats arrive while its entries don't, and for how long that has been so.
+    pub(crate) entries: Option<(NodeId, Duration)>,
     /// An epoch that is overdue for its automatic seal.
     pub(crate) overdue_epoch: Option<Epoch>,
     /// On the leader: why the blocks of former voters can't be certified.

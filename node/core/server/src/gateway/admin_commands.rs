@@ -32,7 +32,7 @@ impl SeenCommands {
 }
 
 /// Transfers leadership. Succeeds only if `to` leads afterwards.
-pub(super) async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
+async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
     if replica.status().role == Role::Leader {
         // The successor must then sync a new entry, which exposes a hung disk even in an idle cluster. A leader that can't commit
         // one may still hand over.

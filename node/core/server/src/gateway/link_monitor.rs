@@ -1,68 +1,30 @@
-//! Handles a broken link between the leader and a member, in either direction.
+//! Detects a broken link between this node and the leader: one that fails in either direction, or that carries heartbeats but no entries.
 //!
-//! The member can't serve its clients, so it reports itself unready and names the link. Nodes don't relay. Instead, if the fault lasts,
-//! the leader hands over to a better connected voter.
+//! The node can't serve its clients then, so it reports itself unready and names the link. Nodes don't relay. Instead, if the fault
+//! lasts, the leader [hands over](crate::leadership).
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ledger::NodeId;
-use raft::{Role, Status};
 use tokio::time::{Instant, sleep};
 
-use super::{Gateway, admin_commands, cadence};
+use super::{Gateway, cadence};
 
 /// The interval between checks, which cause no traffic while all links work.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// How long a node lacks a link before it looks for a successor, if it leads. Restarts and short outages cause no election.
-const FIRST_SEARCH: Duration = Duration::from_secs(10);
-/// The shortest interval between searches. A member that gets entries again after a handover needs that long to notice a hung disk.
-const MIN_SEARCH_INTERVAL: Duration = Duration::from_secs(6);
-/// The longest interval between searches. Each one tests all links, and the member may simply be down.
-const MAX_SEARCH_INTERVAL: Duration = Duration::from_secs(60);
+/// How long a follower may get none of the committed entries that it lacks. By default, its clients' reads have timed out by then.
+const ENTRY_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Decides when a leader searches for a better connected voter.
-///
-/// Followers keep track of their links too. A leader that was only a step towards a better one therefore hands over without delay.
-struct SearchSchedule {
-    unlinked: BTreeSet<NodeId>,
-    unlinked_since: Instant,
-    term: u64,
-    last_search: Option<Instant>,
-    /// The number of searches since the links or the term changed.
-    searches: u32,
-}
+/// The entry that a follower has been waiting for, and since when.
+#[derive(Default)]
+pub(super) struct AwaitedEntry(Option<(u64, Instant)>);
 
-impl SearchSchedule {
-    fn new(now: Instant) -> Self {
-        SearchSchedule {
-            unlinked: BTreeSet::new(),
-            unlinked_since: now,
-            term: 0,
-            last_search: None,
-            searches: 0,
+impl AwaitedEntry {
+    /// Records the first committed entry that the node lacks, and returns for how long it has lacked it, if that is too long.
+    fn observe(&mut self, lacked: Option<u64>, now: Instant) -> Option<Duration> {
+        if self.0.map(|(index, _)| index) != lacked {
+            self.0 = lacked.map(|index| (index, now));
         }
-    }
-
-    fn observe(&mut self, unlinked: BTreeSet<NodeId>, term: u64, now: Instant) {
-        // Another link that comes and goes must not postpone the search.
-        if unlinked.is_disjoint(&self.unlinked) {
-            self.unlinked_since = now;
-        }
-        if unlinked != self.unlinked || term != self.term {
-            (self.unlinked, self.term, self.searches) = (unlinked, term, 0);
-        }
-    }
-
-    fn is_due(&self, now: Instant) -> bool {
-        let factor = 2u32.saturating_pow(self.searches.saturating_sub(1));
-        let interval = MAX_SEARCH_INTERVAL.min(MIN_SEARCH_INTERVAL.saturating_mul(factor));
-        now >= self.unlinked_since + FIRST_SEARCH
-            && self.last_search.is_none_or(|last| now >= last + interval)
-    }
-
-    fn searched(&mut self, now: Instant) {
-        (self.last_search, self.searches) = (Some(now), self.searches.saturating_add(1));
+        Some(now - self.0?.1).filter(|waited| *waited >= ENTRY_PATIENCE)
     }
 }
 
@@ -113,38 +75,30 @@ impl Gateway {
         }
     }
 
-    /// Transfers leadership whenever another voter could serve more members. Runs until it is dropped.
-    pub(crate) async fn resign_for_better_links(self) {
-        let mut schedule = SearchSchedule::new(Instant::now());
-        loop {
-            sleep(INTERVAL).await;
-            let status = self.replica().status();
-            schedule.observe(self.unlinked_members(&status), status.term, Instant::now());
-            if status.role != Role::Leader || !schedule.is_due(Instant::now()) {
-                continue;
-            }
-            if let Some(successor) = self.replica().better_connected_voter().await {
+    /// Keeps [`Stalls::entries`](crate::backend::Stalls::entries) up to date. `read_point` is what the leader has just reported as
+    /// committed.
+    pub(super) fn check_entries(&self, awaited: &mut AwaitedEntry, read_point: Option<u64>) {
+        let status = self.replica().status();
+        let leader = self.replica().live_leader().filter(|leader| *leader != status.id);
+        // The log may be longer, but with entries that the leader has yet to replace.
+        let has = status.committed.max(status.applied);
+        let is_behind = leader.is_some() && read_point > has && !self.inner.disk_watchdog.is_hung();
+        let lacked = is_behind.then(|| has.map_or(0, |index| index + 1));
+        let stall = leader.zip(awaited.observe(lacked, Instant::now()));
+        let before = std::mem::replace(&mut self.stalls().entries, stall);
+        match (before, stall) {
+            (None, Some((leader, _))) => {
                 tracing::warn!(
-                    successor,
-                    unlinked = ?schedule.unlinked,
-                    "links to some members are broken: handing leadership to a better connected node"
+                    leader,
+                    index = lacked,
+                    "the leader's heartbeats arrive, but its log entries don't"
                 );
-                if let Err(error) = admin_commands::transfer(self.replica(), successor).await {
-                    tracing::warn!(%error, "can't hand leadership over");
-                }
             }
-            schedule.searched(Instant::now());
+            (Some(_), None) if leader.is_some() && read_point.is_some() => {
+                tracing::info!(leader, "the leader's log entries arrive again");
+            }
+            _ => {}
         }
-    }
-
-    /// The members that this node can't call, or that don't call it.
-    fn unlinked_members(&self, status: &Status) -> BTreeSet<NodeId> {
-        let callers = self.recent_callers();
-        let is_linked = |node: &NodeId| {
-            *node == status.id || (callers.contains(node) && !self.prober().is_unreachable(*node))
-        };
-        let members = status.addrs.keys().copied();
-        members.filter(|node| !is_linked(node)).collect()
     }
 }
 
@@ -152,34 +106,20 @@ impl Gateway {
 mod tests {
     use super::*;
 
-    /// The seconds at which a search is due, given the unlinked members and the term in each second.
-    fn searches(state: impl Fn(u64) -> (Vec<NodeId>, u64)) -> Vec<u64> {
-        let start = Instant::now();
-        let mut schedule = SearchSchedule::new(start);
-        let is_due = |second: &u64| {
-            let (now, (unlinked, term)) = (start + Duration::from_secs(*second), state(*second));
-            schedule.observe(unlinked.into_iter().collect(), term, now);
-            let is_due = schedule.is_due(now);
-            if is_due {
-                schedule.searched(now);
-            }
-            is_due
-        };
-        (0..170).filter(is_due).collect()
-    }
-
     #[test]
-    fn searches_begin_after_ten_seconds_and_back_off_until_the_term_changes() {
-        assert_eq!(searches(|_| (vec![], 1)), [0; 0]);
-        assert_eq!(searches(|_| (vec![2], 1)), [10, 16, 28, 52, 100, 160]);
-        let new_term = searches(|second| (vec![2], second / 90));
-        assert_eq!(new_term, [10, 16, 28, 52, 90, 96, 108, 132]);
-    }
-
-    #[test]
-    fn short_outages_neither_cause_a_search_nor_postpone_one() {
-        assert_eq!(searches(|second| (vec![2 + second / 9 % 2], 1)), [0; 0]);
-        let flapping = searches(|second| (vec![2, 3 + second % 2], 1));
-        assert_eq!(flapping[..3], [10, 16, 22]);
+    fn a_follower_is_stalled_only_while_it_waits_for_the_same_entry() {
+        let (start, mut awaited) = (Instant::now(), AwaitedEntry::default());
+        for (second, lacked, stalled_s) in [
+            (0, Some(5), None),
+            (9, Some(6), None),
+            (18, Some(6), None),
+            (19, Some(6), Some(10)),
+            (30, Some(6), Some(21)),
+            (31, None, None),
+            (60, Some(6), None),
+        ] {
+            let stalled = awaited.observe(lacked, start + Duration::from_secs(second));
+            assert_eq!(stalled, stalled_s.map(Duration::from_secs), "at {second} s");
+        }
     }
 }

@@ -208,7 +208,7 @@ impl PeerProber {
         }
     }
 
-    fn answered_within(&self, node: NodeId, time: Duration) -> bool {
+    pub(crate) fn answered_within(&self, node: NodeId, time: Duration) -> bool {
         let state = self.state.lock();
         state
             .answers
@@ -421,7 +421,7 @@ impl PeerProber {
         Some(report.map_or(0, |report| report.entry_version))
     }
 
-    pub(super) fn is_unreachable(&self, node: NodeId) -> bool {
+    pub(crate) fn is_unreachable(&self, node: NodeId) -> bool {
         self.state.lock().unreachable.contains_key(&node)
     }
 

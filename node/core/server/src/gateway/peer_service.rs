@@ -15,7 +15,7 @@ use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 use super::admission::archive_budget;
 use super::admission::resource_guard::Shortages;
 use super::billing_runs::Runs;
-use super::inbound_monitor::Callers;
+use super::callers::Callers;
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
@@ -31,7 +31,7 @@ pub(crate) struct PeerService {
     /// The replica that runs this service, set once it has started.
     replica: Arc<OnceLock<Replica>>,
     pub(crate) prober: Arc<PeerProber>,
-    pub(super) callers: Callers,
+    pub(crate) callers: Callers,
     /// Held from the check of a membership change until it is applied: two may each be harmless, and together stop the cluster.
     changing: Mutex<()>,
     /// Confirms bills, once the node has started.

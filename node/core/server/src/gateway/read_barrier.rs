@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use super::batcher::call_while_leader;
+use super::link_monitor::AwaitedEntry;
 use super::majority_monitor::MajorityMonitor;
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
@@ -156,10 +157,13 @@ impl Gateway {
     }
 
     /// Repeatedly checks whether a majority responds. The first response gives the commit index at startup, which determines when the
-    /// node is ready.
+    /// node is ready. Later ones show whether its entries arrive.
     pub(crate) async fn listen(&self) {
+        let mut awaited = AwaitedEntry::default();
         loop {
-            let pause = match self.read_point().await {
+            let read_point = self.read_point().await;
+            self.check_entries(&mut awaited, read_point.as_ref().ok().copied());
+            let pause = match read_point {
                 Ok(index) => {
                     let first = |known: &mut Option<u64>| known.is_none() && known.replace(index).is_none();
                     self.inner.ready_at.send_if_modified(first);

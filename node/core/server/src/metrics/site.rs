@@ -17,6 +17,7 @@ pub(super) struct SiteMetrics {
     reachable: ByPeer<Gauge>,
     round_trip: ByPeer<Real>,
     elections: Real,
+    replication_stalled: Real,
     unendorsed: Real,
     checkpoint_index: Real,
     checkpoint_digest: Real,
@@ -97,6 +98,11 @@ impl SiteMetrics {
                 &site.elections,
             ),
             (
+                "replication_stalled",
+                "1 if the leader's heartbeats arrive, but its log entries don't",
+                &site.replication_stalled,
+            ),
+            (
                 "unendorsed_sets",
                 "Sets of voters or admins that lack an endorsement",
                 &site.unendorsed,
@@ -140,6 +146,8 @@ impl SiteMetrics {
             number.map_or(f64::NAN, |number| number as f64)
         });
         self.elections.set(health.recent_elections as f64);
+        self.replication_stalled
+            .set(health.stalls.entries.is_some().into());
         self.unendorsed.set(health.unendorsed as f64);
         let checkpoints = &health.checkpoints;
         self.checkpoint_index

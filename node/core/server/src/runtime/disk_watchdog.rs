@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raft::{ChangeError, MonitoredDisk, Replica, Role};
+use raft::{MonitoredDisk, Replica};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -57,27 +57,6 @@ impl DiskWatchdog {
         let mut samples = self.0.subscribe();
         while samples.changed().await.is_ok() {
             replica.set_disk_hung(self.is_hung());
-        }
-    }
-
-    /// Transfers leadership whenever this node leads with a hung disk. Runs until it is dropped.
-    pub(crate) async fn resign_when_hung(self, replica: Replica) {
-        let (mut samples, mut logged_term) = (self.0.subscribe(), None);
-        while samples.wait_for(|wait| *wait >= HUNG_AFTER).await.is_ok() {
-            // Lets the requests in flight finish. The node can't store its vote for a successor, so it won't learn their outcomes later.
-            sleep(INTERVAL).await;
-            let status = replica.status();
-            let has_peers = status.voters.iter().flatten().any(|voter| *voter != status.id);
-            if self.is_hung() && status.role == Role::Leader && has_peers {
-                if logged_term.replace(status.term) != Some(status.term) {
-                    tracing::warn!("handing leadership over, because the disk hangs");
-                }
-                // Because the vote can't be stored, even a successful transfer may time out here, and the node still appears to lead.
-                if let Err(ChangeError::Unknown(_)) = replica.transfer_leader(None).await {
-                    let mut statuses = replica.watch_status();
-                    let _ = statuses.wait_for(|now| now.term != status.term).await;
-                }
-            }
         }
     }
 }

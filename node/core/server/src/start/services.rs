@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use ledger::PublicKey;
-use raft::{Replica, Role};
+use raft::Replica;
 use tokio::sync::{mpsc, watch};
 
 use super::replication::Replication;
@@ -15,6 +15,7 @@ use super::{Node, NodeConfig, StartError};
 use crate::cluster::{empty_block, membership, rules_announcer, seal_monitor};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
+use crate::leadership::{Leadership, Sources};
 use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::http_server::{self, HttpListener};
@@ -36,7 +37,17 @@ pub(super) async fn start(
     let (signed, signed_seen) = watch::channel(None);
     let gateway = new_gateway(setup, state, &replication, signed_seen);
     let prober = Arc::clone(&replication.peers.prober);
-    spawn_gateway_tasks(setup, state, &gateway, prober, replication.offered);
+    spawn_gateway_tasks(setup, state, &gateway, Arc::clone(&prober), replication.offered);
+    let leadership = Leadership::new(Sources {
+        replica: replication.replica.clone(),
+        ledger: Arc::clone(&state.ledger),
+        prober,
+        callers: replication.peers.callers.clone(),
+        disk_watchdog: state.disk_watchdog.clone(),
+        alarms: state.alarms.clone(),
+        notices: state.notices.clone(),
+    });
+    supervisor.spawn_actor("leadership actor", leadership);
     actors::start(actors::Setup {
         supervisor: supervisor.clone(),
         node: config.id,
@@ -204,9 +215,7 @@ fn spawn_gateway_tasks(
         alarmed: alarms.watch(),
     };
     supervisor.spawn("batcher", batcher.run());
-    supervisor.spawn("inbound monitor", gateway.clone().resign_when_undiallable());
     supervisor.spawn("leader link monitor", gateway.clone().watch_leader_link());
-    supervisor.spawn("member link monitor", gateway.clone().resign_for_better_links());
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
     supervisor.spawn_once("empty block proposer", empty_block::run(gateway.clone()));
@@ -222,37 +231,18 @@ fn spawn_gateway_tasks(
             .clone()
             .publish_status(replica.clone(), alarms.clone(), supervisor.stopping()),
     );
-    supervisor.spawn(
-        "leadership handover task",
-        resign_when_alarmed(replica.clone(), alarms.clone()),
+    supervisor.spawn_once(
+        "alarm reporter",
+        withhold_when_alarmed(replica.clone(), alarms.clone()),
     );
     supervisor.spawn("disk reporter", disk_watchdog.clone().report_to(replica.clone()));
-    supervisor.spawn(
-        "disk handover task",
-        disk_watchdog.clone().resign_when_hung(replica.clone()),
-    );
     let monitored = gateway.clone();
     supervisor.spawn("majority monitor", async move { monitored.listen().await });
 }
 
-/// Once an alarm is raised, withholds snapshots and transfers leadership whenever this node becomes the leader.
-async fn resign_when_alarmed(replica: Replica, alarms: Alarms) {
-    if alarms.watch().wait_for(|raised| *raised).await.is_err() {
-        return;
-    }
-    replica.withhold_snapshots();
-    let mut status = replica.watch_status();
-    while status
-        .wait_for(|status| status.role == Role::Leader)
-        .await
-        .is_ok()
-    {
-        if let Err(error) = replica.transfer_leader(None).await {
-            tracing::warn!(%error, "can't hand leadership over");
-            // Back off, because each attempt probes the links of all voters.
-            tokio::time::sleep(replica.timing().election_max).await;
-        }
-        // The status may still show this node as the leader just after a transfer, so pause to avoid a busy loop.
-        tokio::time::sleep(Duration::from_millis(200)).await;
+/// Once an alarm is raised, withholds snapshots, which also keeps leadership from being handed to this node.
+async fn withhold_when_alarmed(replica: Replica, alarms: Alarms) {
+    if alarms.watch().wait_for(|raised| *raised).await.is_ok() {
+        replica.withhold_snapshots();
     }
 }

@@ -35,6 +35,8 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
             Some(silent_for) if !status.voters.is_empty() => no_majority(&status.voters, silent_for),
             _ => "no leader is known".to_owned(),
         });
+    } else if let Some((leader, waited)) = health.stalls.entries {
+        missing.push(no_entries(status.node, leader, waited));
     }
     if !ledger.begun {
         // Without the genesis the node knows neither the ledger's time nor any key, so it would refuse valid requests.
@@ -71,6 +73,15 @@ fn broken_link(node: NodeId, leader: NodeId, outbound: bool, inbound: bool) -> S
     )
 }
 
+/// Explains a follower that hears its leader and yet doesn't catch up.
+fn no_entries(node: NodeId, leader: NodeId, waited: Duration) -> String {
+    format!(
+        "node {leader} leads, but node {node} has received only its heartbeats and no log entries for {} s: use another node; unless a \
+         large snapshot is on its way, check the MTU of the network between them",
+        waited.as_secs()
+    )
+}
+
 /// Explains the consequences of a lost majority and the remedy. The node can't tell whether the others are down or work without it, so
 /// it must not suggest a recovery, which would fork a working cluster.
 fn no_majority(voters: &[NodeId], silent_for: Duration) -> String {
@@ -87,7 +98,7 @@ pub(crate) async fn healthz(State(state): State<AppState>) -> Response {
     response::json(StatusCode::OK, json!({ "alive": true }), state.now())
 }
 
-/// The readiness probe: the node has a leader, has applied the genesis and all entries committed at its start, and has no alarm.
+/// The readiness probe: the node has a leader whose entries arrive, has applied the genesis and all entries committed at its start, and has no alarm.
 pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
     let missing = not_ready(&*state.backend);
     let status = match missing.is_empty() {
