@@ -9,6 +9,7 @@ mod divergence;
 mod elections;
 mod encryption;
 mod failover;
+mod logs;
 mod membership;
 mod partitions;
 mod rules_upgrade;

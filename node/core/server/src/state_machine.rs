@@ -140,6 +140,7 @@ impl Machine {
             | Body::Checkpoint {}
             | Body::EmptyBlock {} => &[],
         };
+        log_progress(envelopes.len(), &applied);
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
             self.rates.applied(ledger, envelope, &answer.outcome);
             let completion = Completion {
@@ -243,6 +244,17 @@ impl Machine {
         while self.contradicted.len() > CONTRADICTED {
             self.contradicted.pop_first();
         }
+    }
+}
+
+/// Logs an entry that has requests or makes a block, and the blocks that an entry certifies.
+fn log_progress(envelopes: usize, applied: &Applied) {
+    if envelopes > 0 || applied.block.is_some() {
+        let results = applied.block.as_ref().map(|header| header.count);
+        tracing::debug!(index = applied.index, envelopes, results, "applied");
+    }
+    for index in &applied.certified {
+        tracing::debug!(index, by_entry = applied.index, "certified");
     }
 }
 

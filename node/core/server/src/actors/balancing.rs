@@ -72,7 +72,7 @@ impl Balancing {
         let batches = results.into_iter().collect::<Result<_, _>>()?;
         let leaves = self.shadow.finish(&applied, &mut pending, batches)?;
         if let Some(header) = applied.block.clone() {
-            tracing::trace!(index = header.index, leaves = leaves.len(), "recomputed");
+            tracing::debug!(index = header.index, results = leaves.len(), "recomputed");
             self.attestor.do_send(Recomputed {
                 header,
                 leaves,

@@ -111,7 +111,17 @@ impl Signer {
             let certified = self.gateway.ledger().read().certified();
             let signatures = headers
                 .drain(..)
-                .filter(|header| Some(header.index) > certified)
+                .filter(|header| {
+                    let is_needed = Some(header.index) > certified;
+                    match is_needed {
+                        true => tracing::debug!(index = header.index, "signed"),
+                        false => tracing::debug!(
+                            index = header.index,
+                            "not signed, because it is certified already"
+                        ),
+                    }
+                    is_needed
+                })
                 .flat_map(|header| byzantine::signed(self.falsify, header))
                 .map(|header| self.sign(&header))
                 .collect();

@@ -27,6 +27,7 @@ mod tests;
 mod wire;
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Router;
@@ -49,6 +50,7 @@ use crate::runtime::http_server::DropConnection;
 use http::cluster_nodes::ClusterNodes;
 use http::error::Denial;
 use http::memory_budget::MemoryBudget;
+use http::request_log::{self, RequestIds};
 use http::spec::Access;
 use http::state::Limits;
 use http::{ApiError, ApiRequest, AppState, Route, csrf, ids};
@@ -60,6 +62,9 @@ pub use protocol::input::ids::normalized as normalized_id;
 pub(crate) use protocol::signable;
 pub use routes::takes_text;
 pub use wire::summary::{details, summary, summary_epochs, terms_in_words};
+
+/// The name in metrics and log lines of a request that matches no route.
+const UNKNOWN: &str = "unknown";
 
 /// Whether `service.action` is read-only. False for an action that this build doesn't know.
 pub fn reads(name: &str) -> bool {
@@ -92,6 +97,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         epoch_ms: cluster.epoch_ms.cast_signed(),
     };
     let state = AppState {
+        request_ids: Arc::new(RequestIds::new(backend.status().node, backend.clock())),
         backend,
         limits,
         budget: MemoryBudget::new(cluster.limits.memory_bytes),
@@ -118,38 +124,66 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
             get(fault_injection::show_live).post(fault_injection::switch_live),
         )
         .route(relay::PATH, post(relay::serve))
-        .method_not_allowed_fallback(dispatch)
-        .route_layer(middleware::from_fn_with_state(state.clone(), close_unlisted))
+        .method_not_allowed_fallback(refuse_method)
+        .route_layer(middleware::from_fn_with_state(state.clone(), serve_path))
         .fallback(dispatch)
         .with_state(state)
 }
 
-/// Where reads are private, closes every path outside the route table that isn't listed here.
-async fn close_unlisted(State(state): State<AppState>, request: Request, next: Next) -> Response {
-    const PUBLIC: [&str; 5] = ["/", "/healthz", "/readyz", "/metrics", "/api/openapi.json"];
+/// Wraps the paths outside the route table. Where reads are private, it closes every one that isn't listed here.
+async fn serve_path(State(state): State<AppState>, request: Request, next: Next) -> Response {
+    const PUBLIC: [&str; 6] = [
+        "/",
+        "/page/",
+        "/healthz",
+        "/readyz",
+        "/metrics",
+        "/api/openapi.json",
+    ];
     // The first takes only signed writes, and the second checks its token itself.
     const GUARDED: [&str; 2] = [crate::base::stream_protocol::PATH, events::PATH];
+    const CLOSED: [&str; 3] = [fault_injection::PATH, fault_injection::LIVE_PATH, relay::PATH];
     let path = request.uri().path();
-    let is_listed = PUBLIC.contains(&path) || GUARDED.contains(&path) || path.starts_with("/page/");
-    match is_listed || !state.backend.is_private() {
-        true => next.run(request).await,
-        false => state.error_response(&Denial::Closed.into()),
-    }
+    let path = if path.starts_with("/page/") {
+        "/page/"
+    } else {
+        path
+    };
+    let listed = PUBLIC.into_iter().chain(GUARDED).find(|listed| *listed == path);
+    let name = listed.or(CLOSED.into_iter().find(|closed| *closed == path));
+    let id = state.request_ids.of(request.headers());
+    let handler = async {
+        match listed.is_some() || !state.backend.is_private() {
+            true => next.run(request).await,
+            false => state.error_response(&Denial::Closed.into()),
+        }
+    };
+    request_log::run(id, name.unwrap_or(UNKNOWN), pin!(handler)).await
+}
+
+/// Answers a method that a path outside the route table doesn't take. [`serve_path`] logs it.
+async fn refuse_method(State(state): State<AppState>, request: Request) -> Response {
+    answer(&state, find(request.uri().path(), request.method()), request).await
 }
 
 /// Handles the actions under `/api/` and all unknown paths.
 async fn dispatch(State(state): State<AppState>, request: Request) -> Response {
+    let found = find(request.uri().path(), request.method());
+    let action = found.as_ref().map_or(UNKNOWN, |route| route.name);
+    let id = state.request_ids.of(request.headers());
+    request_log::run(id, action, pin!(answer(&state, found, request))).await
+}
+
+async fn answer(state: &AppState, found: Result<&'static Route, ApiError>, request: Request) -> Response {
     let started = Instant::now();
-    let path = request.uri().path().to_owned();
-    let found = find(&path, request.method());
-    let action = found.as_ref().map_or("unknown", |route| route.name);
+    let action = found.as_ref().map_or(UNKNOWN, |route| route.name);
     let loses = state
         .backend
         .parent()
         .is_some_and(|parent| parent.loses_responses());
     let (result, is_lost) = match found {
-        Ok(route) if loses => lost_response::watch(Box::pin(respond(&state, route, request))).await,
-        Ok(route) => (respond(&state, route, request).await, false),
+        Ok(route) if loses => lost_response::watch(Box::pin(respond(state, route, request))).await,
+        Ok(route) => (respond(state, route, request).await, false),
         Err(error) => (Err(error), false),
     };
     let mut response = result.unwrap_or_else(|error| state.error_response(&error));

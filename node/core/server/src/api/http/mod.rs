@@ -10,6 +10,7 @@ pub(crate) mod json_writer;
 pub(crate) mod memory_budget;
 pub(crate) mod paging;
 pub(crate) mod request;
+pub(crate) mod request_log;
 pub(crate) mod response;
 pub(crate) mod route;
 pub(crate) mod spec;

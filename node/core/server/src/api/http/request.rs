@@ -200,8 +200,9 @@ pub(crate) async fn ledger_at(
     }
 }
 
-/// Turns a refusal into an error.
+/// Notes the entry for the log line of the request, and turns a refusal into an error.
 pub(crate) fn accepted(receipt: Receipt) -> Result<Receipt, ApiError> {
+    super::request_log::note_index(receipt.index);
     match receipt.outcome {
         Outcome::Refused { refusal } => Err(ApiError::Refused {
             refusal,

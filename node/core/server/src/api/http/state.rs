@@ -10,6 +10,7 @@ use serde_json::json;
 use super::cluster_nodes::ClusterNodes;
 use super::error::ApiError;
 use super::memory_budget::MemoryBudget;
+use super::request_log::RequestIds;
 use crate::backend::Backend;
 use crate::limits::reads::ReadLimiter;
 use crate::metrics::Metrics;
@@ -24,6 +25,7 @@ pub(crate) struct AppState {
     pub(crate) reads: ReadLimiter,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) cluster_nodes: Arc<ClusterNodes>,
+    pub(crate) request_ids: Arc<RequestIds>,
 }
 
 impl AppState {

@@ -16,6 +16,7 @@ mod packed;
 mod parties;
 mod ppas;
 mod refusals;
+mod request_ids;
 mod retries;
 mod round_trip;
 mod rules;

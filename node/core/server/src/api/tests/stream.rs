@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
-use ledger::{Action, AssetId, Epoch, GramsCo2, Settlement, Wh};
+use ledger::{Action, AssetId, Epoch, GramsCo2, Settlement, Timestamp, Wh};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::time::Instant;
 
-use super::{Client, Solo, key};
+use super::{Client, NODE, Solo, key};
 use crate::api::http::AppState;
 use crate::api::http::cluster_nodes::ClusterNodes;
 use crate::api::http::memory_budget::MemoryBudget;
+use crate::api::http::request_log::RequestIds;
 use crate::api::http::state::Limits;
 use crate::api::routes::stream;
 use crate::backend::Backend;
@@ -68,6 +69,7 @@ fn open(solo: &Arc<Solo>) -> DuplexStream {
 fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
     let (near, far) = tokio::io::duplex(1 << 10);
     let edge = AppState {
+        request_ids: Arc::new(RequestIds::new(NODE, Timestamp::ZERO)),
         budget: MemoryBudget::new(1 << 20),
         frame_budget: MemoryBudget::new(1 << 20),
         reads: Default::default(),
