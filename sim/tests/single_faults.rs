@@ -43,6 +43,7 @@ fn fields(name: &str) -> Vec<String> {
         "round-trip" => on_leader("by", &["1ms", "10s"]),
         "packet-loss" => on_leader("by", &["0.0001%", "50%"]),
         "bandwidth" => on_leader("by", &["18446744073Gbit/s", "1kbit/s"]),
+        "mtu" => on_leader("by", &["1499 bytes", "256 bytes"]),
         _ => only("node = 'leader'"),
     }
 }

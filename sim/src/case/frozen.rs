@@ -1,46 +1,103 @@
 //! Gives a generated case a last phase in which nothing changes. Random faults come every few seconds, and would shake loose a cluster
 //! that is stuck.
 
+use checkers::consensus::situation::MAX_SYNC_MS;
+
 use super::Case;
-use crate::faults::Fault;
+use crate::faults::{Fault, LineProperty};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were under way.
 const FROZEN_MS: u64 = 45_000;
 /// A shorter case is meant to be quick, and would spend most of its time in the phase, so it gets none.
 const MIN_DURATION_MS: u64 = 10_000;
+/// The share of seeds that keep all of their faults. Together, these mostly leave a cluster to which nothing is promised.
+const KEEPS_ALL: PerMillion = PerMillion::percent(10);
+/// The share of seeds that cut links for the phase, because partial partitions are rare otherwise.
+const CUTS_LINKS: PerMillion = PerMillion::percent(30);
 
 impl Case {
-    /// Keeps the faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Half of the seeds
-    /// also cut a few links then, because partial partitions are rare otherwise.
+    /// Keeps faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Most seeds keep only
+    /// those of one node and the slow disks, so that the promises of progress apply.
     pub(crate) fn with_frozen_phase(mut self) -> Case {
         let from_ms = self.duration_ms;
         if from_ms < MIN_DURATION_MS {
             return self;
         }
+        let rng = &mut Rng::fork(self.seed, "frozen cuts");
+        let faulty = (!rng.chance(KEEPS_ALL)).then(|| self.faultiest_node(rng));
+        let mut first_steps = faulty.map_or(Vec::new(), |node| self.end_faults_except_of(node));
         for (at_ms, fault) in &mut self.steps {
+            let is_kept = faulty.is_none_or(|node| fault.nodes() == [node]);
             if *at_ms >= from_ms {
                 *at_ms += FROZEN_MS;
             } else if let Fault::Pause(_, ms) | Fault::UndiallableLeader(ms) = fault
                 // The generator ends a pause a millisecond early.
                 && *at_ms + *ms + 1 >= from_ms
+                && is_kept
             {
                 *ms = from_ms + FROZEN_MS - *at_ms;
             }
         }
-        let rng = &mut Rng::fork(self.seed, "frozen cuts");
-        if self.nodes >= 3 && rng.chance(PerMillion::percent(50)) {
+        if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
             let mut links =
                 Vec::from_iter((1..=self.nodes).flat_map(|b| (1..b).map(move |a| Fault::Cut(a, b))));
             rng.shuffle(&mut links);
             links.truncate(rng.within(1..=self.nodes - 1) as usize);
-            let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
-            let cuts = links.into_iter().map(|cut| (from_ms, cut));
-            self.steps.splice(position..position, cuts);
+            first_steps.extend(links);
         }
+        let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
+        let first_steps = first_steps.into_iter().map(|step| (from_ms, step));
+        self.steps.splice(position..position, first_steps);
         self.duration_ms += FROZEN_MS;
         self.mix.probes_from_ms = Some(from_ms);
         self
+    }
+
+    /// Whether only probes write beside a slow disk. They test the promise of writes, which needs the default request timeout.
+    pub(crate) fn probes_slow_disks(&self) -> bool {
+        let is_slow = |(_, fault): &(u64, Fault)| matches!(fault.effect(), Fault::LateDisk(..));
+        self.clients == 0 && self.mix.probes_from_ms.is_some() && self.steps.iter().any(is_slow)
+    }
+
+    /// A node that stays faulty anyway, or else one that loses large packets, or else any.
+    fn faultiest_node(&self, rng: &mut Rng) -> u64 {
+        let damaged = self.steps.iter().find_map(|(_, fault)| fault.damages());
+        let behind_mtu = self.steps.iter().find_map(|(_, fault)| match fault {
+            Fault::Line(node, LineProperty::Mtu, _) => Some(*node),
+            _ => None,
+        });
+        let faulty = damaged.or(self.corrupt.keys().next().copied()).or(behind_mtu);
+        faulty.unwrap_or_else(|| rng.within(1..=self.nodes))
+    }
+
+    /// The steps that leave only the faults of one node, and the disks that are not too slow for the promise of writes.
+    fn end_faults_except_of(&self, faulty: u64) -> Vec<Fault> {
+        let (during, at_end) = self
+            .steps
+            .split_at(self.steps.partition_point(|(at_ms, _)| *at_ms < self.duration_ms));
+        let may_stay_slow = |node: u64| {
+            let since_quick = during.iter().rev().map(|(_, fault)| fault);
+            let mut since_quick = since_quick.take_while(|fault| **fault != Fault::SlowDisk(node, false));
+            !since_quick.any(|fault| match *fault {
+                Fault::LateDisk(slow, ms) => slow == node && ms > MAX_SYNC_MS,
+                Fault::HangDisk(hung) => hung == node,
+                _ => false,
+            })
+        };
+        let ends_now = |step: &&Fault| match step {
+            Fault::SlowDisk(node, false) => *node != faulty && !may_stay_slow(*node),
+            // A node with a full disk would stop and start again and again, and each start is a change.
+            Fault::FullDisk(_, false) => true,
+            // Healing has ended these.
+            Fault::Ends(_) => false,
+            _ => step.is_ending() && step.nodes() != [faulty],
+        };
+        let mut steps = Vec::from_iter(at_end.iter().map(|(_, step)| step).filter(ends_now).cloned());
+        // So would one with a damaged disk.
+        let is_damaged = during.iter().any(|(_, fault)| fault.damages() == Some(faulty));
+        steps.extend(is_damaged.then(|| Fault::crash(faulty, None)));
+        steps
     }
 }
 
@@ -58,7 +115,7 @@ mod tests {
 
     #[test]
     fn no_fault_begins_or_is_ended_in_the_frozen_phase_and_the_case_round_trips() {
-        let mut with_cuts = 0;
+        let (mut with_cuts, mut healed) = (0, 0);
         for seed in 0..50 {
             let before = Case::of_seed(seed, Case::founders(seed), 30_000);
             let case = before.clone().with_frozen_phase();
@@ -71,9 +128,12 @@ mod tests {
             );
             let added = steps.iter().filter(|(at_ms, _)| *at_ms == 30_000).count();
             assert_eq!(steps.len(), before.plan().steps.len() + added, "seed {seed}");
-            with_cuts += usize::from(added > 0);
+            let is_cut = |(at_ms, fault): &(u64, Fault)| *at_ms == 30_000 && matches!(fault, Fault::Cut(..));
+            with_cuts += usize::from(steps.iter().any(is_cut));
+            healed += usize::from(steps.contains(&(30_000, Fault::Heal)));
             assert_eq!(crate::case::parse("case.toml", &case.to_toml()), Ok(case));
         }
-        assert!((10..40).contains(&with_cuts), "{with_cuts}");
+        assert!((8..25).contains(&with_cuts), "{with_cuts}");
+        assert!((35..50).contains(&healed), "{healed}");
     }
 }

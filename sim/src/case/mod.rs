@@ -170,9 +170,9 @@ impl Case {
 
     /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`.
     pub(crate) fn is_wide_area(&self) -> bool {
-        self.steps
-            .iter()
-            .any(|(_, fault)| matches!(fault.effect(), Fault::Line(..)))
+        self.steps.iter().any(
+            |(_, fault)| matches!(fault.effect(), Fault::Line(_, property, _) if property.is_wide_area()),
+        )
     }
 
     /// Returns the nodes that join after the cluster was founded.

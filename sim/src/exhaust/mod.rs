@@ -30,7 +30,7 @@ pub(crate) struct Arguments {
     /// Number of voters, from 3 to 5; by default the scenario's.
     #[arg(long, required_unless_present = "file", value_parser = clap::value_parser!(u64).range(3..=5))]
     nodes: Option<u64>,
-    /// Also tries each topology with one node that is dead, paused or undiallable, or whose disk hangs.
+    /// Also tries each topology with one node that is dead, paused or undiallable, loses large packets, or has a hung or slow disk.
     #[arg(long)]
     node_faults: bool,
     /// Runs only these topologies, named as in the report, such as `cut12-cut13,cut12-hung1`.

@@ -3,12 +3,12 @@
 use std::io;
 use std::path::Path;
 
-use checkers::consensus::situation::certificates_ms;
+use checkers::consensus::situation::{MAX_SYNC_MS, certificates_ms};
 
 use super::topology::{LEADER, NodeFault, Topology};
 use crate::case::{self, Case, Expect};
 use crate::community;
-use crate::faults::Fault;
+use crate::faults::{Fault, LineProperty};
 
 /// The clients without a user's scenario. The seed draws a cluster without automatic sealing, whose final checks are short.
 const PROBES_ONLY: &str =
@@ -22,6 +22,11 @@ const START_WITH_WEEK_MS: u64 = 12_000;
 const PROGRAM_DELAY_MS: u64 = 200;
 /// How long a topology outlasts the time limits of the promises, so that the checkers see them pass.
 const MARGIN_MS: u64 = 1_000;
+
+/// How long a topology with a degraded node is held at least. Writes have 30 s, and the last one then needs time to fail.
+pub(super) const DEGRADED_MS: u64 = 45_000;
+/// Heartbeats and votes fit into a packet of this size, and the entry of a probe's write doesn't.
+const MTU_BYTES: u64 = 256;
 
 /// What all runs share.
 pub(super) struct Template {
@@ -103,7 +108,10 @@ impl Template {
 
     /// The scenario that holds one topology, and then heals it.
     pub(super) fn scenario(&self, topology: &Topology) -> Case {
-        let (start_ms, end_ms) = self.held_ms();
+        let (start_ms, mut end_ms) = self.held_ms();
+        if topology.fault.is_some_and(|(fault, _)| fault.is_degraded()) {
+            end_ms = end_ms.max(start_ms + DEGRADED_MS);
+        }
         let mut case = self.case.clone();
         let mut faults = Vec::from_iter(topology.cuts().map(|(a, b)| Fault::Cut(a, b)));
         faults.extend(topology.one_way().map(|(from, to)| Fault::OneWay(from, to)));
@@ -112,6 +120,8 @@ impl Template {
             NodeFault::Paused => Fault::Pause(node, end_ms - start_ms),
             NodeFault::Undiallable => Fault::Undiallable(node),
             NodeFault::Hung => Fault::HangDisk(node),
+            NodeFault::Slow => Fault::LateDisk(node, MAX_SYNC_MS),
+            NodeFault::Mtu => Fault::Line(node, LineProperty::Mtu, MTU_BYTES),
         }));
         case.steps = vec![(start_ms / 2, Fault::Transfer(LEADER))];
         case.steps

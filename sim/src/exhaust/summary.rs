@@ -7,7 +7,7 @@ use checkers::consensus::lasting::{Period, Progress};
 use checkers::wording::counted;
 use serde_json::{Value, json};
 
-use super::scenario::Template;
+use super::scenario::{DEGRADED_MS, Template};
 use super::topology::Topology;
 use crate::faults::duration::duration;
 use crate::support::child::CaseOutcome;
@@ -158,6 +158,13 @@ impl Summary<'_> {
             let kinds = kinds.iter().filter(|(count, _)| *count > 0);
             let kinds = kinds.map(|(count, kind)| format!("{count} {kind}"));
             notes.push(format!("There were {}.", checkers::wording::list(kinds)));
+        }
+        let degraded = count(|topology| topology.fault.is_some_and(|(fault, _)| fault.is_degraded()));
+        if degraded > 0 && end_ms - start_ms < DEGRADED_MS {
+            notes.push(format!(
+                "A slow disk or a small MTU was held for {}.",
+                duration(DEGRADED_MS)
+            ));
         }
         if case.has_programs() {
             notes.push(

@@ -17,14 +17,20 @@ pub(super) enum NodeFault {
     Paused,
     Undiallable,
     Hung,
+    /// Its syncs take up to a second.
+    Slow,
+    /// It loses all but small packets.
+    Mtu,
 }
 
 impl NodeFault {
-    const ALL: [NodeFault; 4] = [
+    const ALL: [NodeFault; 6] = [
         NodeFault::Dead,
         NodeFault::Paused,
         NodeFault::Undiallable,
         NodeFault::Hung,
+        NodeFault::Slow,
+        NodeFault::Mtu,
     ];
 
     pub(super) fn name(self) -> &'static str {
@@ -33,7 +39,14 @@ impl NodeFault {
             NodeFault::Paused => "paused",
             NodeFault::Undiallable => "undiallable",
             NodeFault::Hung => "hung",
+            NodeFault::Slow => "slow",
+            NodeFault::Mtu => "mtu",
         }
+    }
+
+    /// Whether the node half works, so that the promises have longer time limits.
+    pub(super) fn is_degraded(self) -> bool {
+        matches!(self, NodeFault::Slow | NodeFault::Mtu)
     }
 
     /// Whether the node does nothing, so that its links don't matter.
@@ -151,7 +164,7 @@ mod tests {
     #[test]
     fn each_topology_is_listed_once_up_to_renaming() {
         for (voters, two_way, links_only, with_faults) in
-            [(3, 6, 36, 250), (4, 20, 20, 160), (5, 90, 90, 812)]
+            [(3, 6, 36, 450), (4, 20, 20, 280), (5, 90, 90, 1_472)]
         {
             let all = Topology::all(voters, false);
             let symmetric = all.iter().filter(|topology| topology.one_way().count() == 0);

@@ -14,6 +14,8 @@ pub enum LineProperty {
     PacketLoss,
     /// Bits per second of the uplink, which all its connections share.
     Bandwidth,
+    /// The size in bytes above which packets are lost, in each direction.
+    Mtu,
 }
 
 impl LineProperty {
@@ -22,6 +24,7 @@ impl LineProperty {
             LineProperty::RoundTrip => "a time up to `10s`, such as `300ms`",
             LineProperty::PacketLoss => "a share up to `50%`, such as `0.5%`",
             LineProperty::Bandwidth => "a rate from `1kbit/s`, such as `2Mbit/s`, or `unlimited`",
+            LineProperty::Mtu => "a size from `256 bytes` to `1499 bytes`, or `unlimited`",
         }
     }
 
@@ -29,7 +32,8 @@ impl LineProperty {
         match self {
             LineProperty::RoundTrip => read_duration(text).ok().filter(|ms| *ms <= 10_000),
             LineProperty::PacketLoss => scaled(text, "%", 4).filter(|share| *share <= 500_000),
-            LineProperty::Bandwidth if text == "unlimited" => Some(0),
+            LineProperty::Bandwidth | LineProperty::Mtu if text == "unlimited" => Some(0),
+            LineProperty::Mtu => scaled(text, "bytes", 0).filter(|bytes| (256..1_500).contains(bytes)),
             LineProperty::Bandwidth => [("kbit/s", 3), ("Mbit/s", 6), ("Gbit/s", 9)]
                 .into_iter()
                 .find_map(|(unit, digits)| scaled(text, unit, digits))
@@ -43,14 +47,21 @@ impl LineProperty {
             LineProperty::RoundTrip => value <= 300,
             LineProperty::PacketLoss => value <= 10_000,
             LineProperty::Bandwidth => value == 0 || value >= 2_000_000,
+            LineProperty::Mtu => true,
         }
+    }
+
+    /// Whether only lines between sites have this property, so that a scenario with it runs with the timing `"wan"`.
+    pub(crate) fn is_wide_area(self) -> bool {
+        self != LineProperty::Mtu
     }
 
     pub(super) fn format(self, value: u64) -> String {
         match self {
             LineProperty::RoundTrip => duration(value),
             LineProperty::PacketLoss => format!("{}%", value as f64 / 1e4),
-            LineProperty::Bandwidth if value == 0 => "unlimited".into(),
+            LineProperty::Bandwidth | LineProperty::Mtu if value == 0 => "unlimited".into(),
+            LineProperty::Mtu => format!("{value} bytes"),
             LineProperty::Bandwidth => format!("{}kbit/s", value as f64 / 1e3),
         }
     }
@@ -62,6 +73,7 @@ impl fmt::Display for LineProperty {
             LineProperty::RoundTrip => "round trip",
             LineProperty::PacketLoss => "packet loss",
             LineProperty::Bandwidth => "bandwidth",
+            LineProperty::Mtu => "MTU",
         })
     }
 }
@@ -79,7 +91,7 @@ pub(crate) fn scaled(text: &str, unit: &str, digits: usize) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::LineProperty::{Bandwidth, PacketLoss, RoundTrip};
+    use super::LineProperty::{Bandwidth, Mtu, PacketLoss, RoundTrip};
     use crate::support::rng::Rng;
 
     #[test]
@@ -87,6 +99,11 @@ mod tests {
         assert_eq!(RoundTrip.parse("300ms"), Some(300));
         assert_eq!(PacketLoss.parse("0.5 %"), Some(5_000));
         assert_eq!(Bandwidth.parse("2Mbit/s"), Some(2_000_000));
+        let sizes = ["255 bytes", "256 bytes", "1499bytes", "1500 bytes"];
+        assert_eq!(
+            sizes.map(|size| Mtu.parse(size)),
+            [None, Some(256), Some(1_499), None]
+        );
         let rng = &mut Rng::fork(1, "texts");
         let parts = [
             "0",
@@ -100,9 +117,10 @@ mod tests {
             "ms",
             "kbit/s",
             "Gbit/s",
+            "bytes",
             "unlimited",
         ];
-        for property in [RoundTrip, PacketLoss, Bandwidth] {
+        for property in [RoundTrip, PacketLoss, Bandwidth, Mtu] {
             for wrong in ["1", "%", "100%", "0kbit/s", "2MB/s", "11s", "0.00001%"] {
                 assert_eq!(property.parse(wrong), None, "{wrong}");
             }

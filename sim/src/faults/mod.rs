@@ -1,6 +1,7 @@
 //! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be printed and shrunk.
 
 mod admin_orders;
+mod degraded;
 mod disks;
 pub mod duration;
 pub(crate) mod in_force;
@@ -595,11 +596,12 @@ impl Plan {
     }
 
     /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and restarts. Nodes may also
-    /// lose files or become undiallable.
+    /// lose files or large packets, or become undiallable.
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
         sites::add_to(&mut plan, seed, nodes, end_ms);
         disks::add_to(&mut plan, seed, nodes, end_ms);
+        degraded::add_to(&mut plan, seed, nodes, end_ms);
         admin_orders::add_to(&mut plan, seed, nodes, end_ms);
         plan.finish(nodes);
         plan

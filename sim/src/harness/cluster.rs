@@ -261,7 +261,8 @@ impl ClusterSetup {
         // A low limit makes entries wait for archiving.
         let most_seals = rng.pick(&[0, 30, 750_000]);
         // A short timeout makes nodes report unknown outcomes.
-        let request_ms = *rng.pick(&[if case.is_wide_area() { 10_000 } else { 1_000 }, 10_000]);
+        let needs_time = case.is_wide_area() || case.probes_slow_disks();
+        let request_ms = *rng.pick(&[if needs_time { 10_000 } else { 1_000 }, 10_000]);
         // In ledger time, every epoch that the clients use ended long ago.
         let auto = rng.chance(PerMillion::percent(15)) && !case.parties && !case.has_programs();
         let grace_epochs = rng.below(3);

@@ -44,6 +44,8 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("scenarios/lost-log-file", &["lost-segment-unnoticed"]),
     ("scenarios/shortened-log-file", &["short-segment-unnoticed"]),
     ("scenarios/undiallable-leader", &["undiallable-leader-stays"]),
+    ("scenarios/election-among-slow-disks", &["slow-votes-dropped", "elections-overtaken"]),
+    ("scenarios/leader-behind-a-small-mtu", &["stalled-leader-stays"]),
     ("scenarios/no-successor-can-win", &["handover-to-a-loser"]),
     ("scenarios/transfer-to-a-dead-node", &["handover-to-a-dead-node"]),
     ("scenarios/one-link-to-the-leader", &["unlinked-leader-stays"]),

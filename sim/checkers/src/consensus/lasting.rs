@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::raft::Finding;
-use super::situation::{Situation, WRITES_MS, certificates_ms};
+use super::situation::{DEGRADED_WRITES_MS, Situation, WRITES_MS, certificates_ms};
 use crate::evidence::Evidence;
 use crate::wording::nodes;
 
@@ -20,6 +20,8 @@ const CERTIFICATES: &str = "certificate progress";
 const SEAL_MS: u64 = 10_000;
 /// Writes count as stopped if one fails that was sent this long after the last acknowledgement.
 const SILENCE_MS: u64 = 10_000;
+/// The same beside a voter that half works. A leader whose entries are lost waits for ten seconds before it gives way.
+const DEGRADED_SILENCE_MS: u64 = 20_000;
 /// The time limits are multiplied by this under wide-area timing, in which each test of a cut link takes five seconds.
 const WIDE_AREA_FACTOR: u64 = 3;
 /// How often a node may take over. The second time may follow a handover that failed, because a voter didn't know yet that its disk hangs.
@@ -137,7 +139,8 @@ impl Lasting {
 
     /// Records a write that has ended. Call it in chronological order.
     pub fn note(&mut self, write: Write) {
-        let is_due = write.ended_ms >= self.current.since_ms + self.scaled(WRITES_MS);
+        let (change_ms, silence_ms) = self.write_limits_ms();
+        let is_due = write.ended_ms >= self.current.since_ms + change_ms;
         let now = &mut self.current;
         if write.sent_ms < now.since_ms {
             return;
@@ -146,7 +149,7 @@ impl Lasting {
             (now.acknowledged_ms, now.has_stalled) = (Some(write.ended_ms), false);
             now.failing.clear();
             self.writes_checked += u64::from(is_due && now.situation.promises_writes());
-        } else if write.sent_ms >= now.acknowledged_ms.unwrap_or(now.since_ms) + SILENCE_MS {
+        } else if write.sent_ms >= now.acknowledged_ms.unwrap_or(now.since_ms) + silence_ms {
             now.has_stalled = true;
             if write.ending == Ending::GivenUp {
                 now.failing.insert(write.node, write.sent_ms);
@@ -201,6 +204,14 @@ impl Lasting {
         ms * if self.is_wide_area { WIDE_AREA_FACTOR } else { 1 }
     }
 
+    /// How long after the last change, and how long after the last acknowledgement, all writes may fail.
+    fn write_limits_ms(&self) -> (u64, u64) {
+        match self.current.situation.is_degraded() {
+            true => (self.scaled(DEGRADED_WRITES_MS), self.scaled(DEGRADED_SILENCE_MS)),
+            false => (self.scaled(WRITES_MS), SILENCE_MS),
+        }
+    }
+
     /// How long after the last change, and how long after its creation, a block may be uncertified. The later time applies.
     fn certificate_limits_ms(&self) -> (u64, u64) {
         let situation = &self.current.situation;
@@ -226,9 +237,9 @@ impl Lasting {
     /// Some nodes of a linked majority may lack their link to the leader, so only a failure on all of them is a violation.
     fn stalled_writes(&self) -> Option<String> {
         let now = &self.current;
-        let due_ms = now.since_ms + self.scaled(WRITES_MS);
+        let due_ms = now.since_ms + self.write_limits_ms().0;
         let is_failing = |node| now.failing.get(&node).is_some_and(|sent_ms| *sent_ms >= due_ms);
-        (now.situation.is_transparent() && now.situation.has_linked_majority(is_failing)).then(|| {
+        (now.situation.is_predictable() && now.situation.has_linked_majority(is_failing)).then(|| {
             format!(
                 "a healthy majority has been linked since {} ms, but no write was acknowledged after {} ms; {} gave up on writes",
                 now.since_ms,
@@ -407,6 +418,28 @@ mod tests {
         }
         let writes = lasting.periods()[0].writes;
         assert!(writes.promised && !writes.went_on);
+    }
+
+    #[test]
+    fn writes_have_twice_as_long_beside_a_voter_that_half_works() {
+        for unhealthy in [
+            &[(1, Condition::SmallMtu)][..],
+            &[(1, Condition::Unreachable), (2, Condition::Slow)],
+        ] {
+            let mut lasting = begun(Situation::with(3, &[], unhealthy));
+            for (write, expected) in [
+                (write(2, 30_999, GivenUp), &[][..]),
+                (write(3, 31_000, GivenUp), &[]),
+                (write(3, 32_000, Acknowledged), &[]),
+                (write(2, 52_999, GivenUp), &[]),
+                (write(3, 53_000, GivenUp), &[]),
+                (write(2, 53_000, GivenUp), &[WRITES]),
+            ] {
+                lasting.note(write);
+                let found = broken(&mut lasting, sample(write.ended_ms, 10, 5));
+                assert_eq!(found, expected, "{write:?}");
+            }
+        }
     }
 
     #[test]

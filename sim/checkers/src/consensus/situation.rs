@@ -6,7 +6,11 @@ use crate::oracle::book::quorum;
 
 /// How long writes may take to resume.
 pub const WRITES_MS: u64 = 15_000;
-/// The largest number of voters for which certificates are promised.
+/// The same while a voter is [`Condition::Slow`] or [`Condition::SmallMtu`].
+pub const DEGRADED_WRITES_MS: u64 = 30_000;
+/// The longest sync with which writes are promised.
+pub const MAX_SYNC_MS: u64 = 1_000;
+/// The largest number of voters among which leadership finds its way to a signing quorum.
 const MAX_CERTIFYING_VOTERS: usize = 5;
 
 /// How long after the last change certificates may take to resume. With five voters, a leader that commits may lack a signing quorum,
@@ -30,6 +34,10 @@ pub enum Condition {
     Hung,
     /// It may answer like a healthy node and yet not sign: it is dishonest, or its key or its disk is in doubt.
     Doubtful,
+    /// It is healthy, except that its syncs take up to [`MAX_SYNC_MS`]. It counts towards writes, but not towards certificates.
+    Slow,
+    /// Its heartbeats and votes pass, but its large packets are lost.
+    SmallMtu,
 }
 
 /// The quality of a link that is not cut. Later values are worse.
@@ -63,7 +71,18 @@ impl Situation {
 
     /// Whether a leader that tests the links learns the truth about them, and about who will sign.
     pub fn is_transparent(&self) -> bool {
+        self.is_predictable() && !self.is_degraded()
+    }
+
+    /// Whether the links are good, and no voter's behaviour is in doubt.
+    pub(super) fn is_predictable(&self) -> bool {
         self.network == Grade::Good && self.voters.values().all(|is| *is != Condition::Doubtful)
+    }
+
+    /// Whether some voter half works, so that writes have [`DEGRADED_WRITES_MS`] to resume.
+    pub(super) fn is_degraded(&self) -> bool {
+        let mut conditions = self.voters.values();
+        conditions.any(|is| matches!(is, Condition::Slow | Condition::SmallMtu))
     }
 
     /// Whether writes are promised.
@@ -71,10 +90,11 @@ impl Situation {
         self.network != Grade::Unsupported && self.has_linked_majority(|_| true)
     }
 
-    /// Whether a majority of the voters are healthy, `included` and all linked to each other.
+    /// Whether a majority of the voters are healthy or merely slow, `included` and all linked to each other.
     pub fn has_linked_majority(&self, included: impl Fn(u64) -> bool) -> bool {
+        let writes = |node: &u64| matches!(self.voters[node], Condition::Healthy | Condition::Slow);
         let nodes = self.voters.keys().copied();
-        let nodes = Vec::from_iter(nodes.filter(|node| self.is_healthy(*node) && included(*node)));
+        let nodes = Vec::from_iter(nodes.filter(|node| writes(node) && included(*node)));
         self.has_clique(&nodes, self.voters.len() / 2 + 1)
     }
 
@@ -83,22 +103,23 @@ impl Situation {
         let count = self.voters.len();
         let certifies = |node: u64| {
             let signers = self.star(node).filter(|other| self.is_healthy(*other));
-            signers.count() >= quorum(count)
+            // Signatures that are sent to the leader together may be too large for it.
+            signers.count() >= quorum(count) && self.voters[&node] != Condition::SmallMtu
         };
         let could_stay_leader = |(node, is): &(&u64, &Condition)| {
             let reached = self.star(**node);
             let reached = reached.filter(|other| self.voters[other] != Condition::Unreachable);
-            matches!(is, Condition::Healthy | Condition::Doubtful) && 2 * reached.count() > count
+            !matches!(is, Condition::Unreachable | Condition::Hung) && 2 * reached.count() > count
         };
-        // A leader that can be misled is held to the promise only if it doesn't matter who leads.
+        // A leader that can be misled, or has many voters, is held to the promise only if it doesn't matter who leads.
         let any_leader_certifies = || {
             let mut leaders = self.voters.iter().filter(could_stay_leader);
             self.promises_writes() && leaders.all(|(node, _)| certifies(*node))
         };
         let mut voters = self.voters.keys().copied();
-        count <= MAX_CERTIFYING_VOTERS
-            && voters.any(|node| self.is_healthy(node) && certifies(node))
-            && (self.is_transparent() || any_leader_certifies())
+        let finds_the_best = count <= MAX_CERTIFYING_VOTERS && self.is_transparent();
+        voters.any(|node| self.is_healthy(node) && certifies(node))
+            && (finds_the_best || any_leader_certifies())
     }
 
     fn is_linked(&self, a: u64, b: u64) -> bool {
@@ -137,7 +158,7 @@ impl Situation {
 
 #[cfg(test)]
 mod tests {
-    use super::Condition::{Doubtful, Hung, Unreachable};
+    use super::Condition::{Doubtful, Hung, Slow, SmallMtu, Unreachable};
     use super::*;
 
     fn promises(situation: &Situation) -> (bool, bool) {
@@ -160,7 +181,19 @@ mod tests {
                 Situation::with(5, &[], &[(1, Hung), (2, Unreachable)]),
                 (true, false),
             ),
-            (Situation::with(6, &[], &[]), (true, false)),
+            (
+                Situation::with(3, &[], &[(1, Unreachable), (2, Slow)]),
+                (true, false),
+            ),
+            (Situation::with(3, &[], &[(2, Slow)]), (true, true)),
+            (Situation::with(3, &[], &[(1, SmallMtu)]), (true, false)),
+            (
+                Situation::with(3, &[(1, 2), (1, 3)], &[(1, SmallMtu)]),
+                (true, true),
+            ),
+            (Situation::with(3, &[(2, 3)], &[(1, SmallMtu)]), (false, false)),
+            (Situation::with(6, &[], &[]), (true, true)),
+            (Situation::with(7, &[(1, 2), (1, 3), (1, 4)], &[]), (true, false)),
             (Situation::default(), (false, false)),
         ] {
             assert_eq!(promises(&situation), expected, "{situation:?}");

@@ -36,7 +36,8 @@ impl SimNet {
         // The value 0 restores the default.
         let of_lines = lines.map(|((_, property), value)| match (property, value) {
             _ if !property.is_supported(*value) => Grade::Unsupported,
-            (_, 0) | (LineProperty::RoundTrip, _) => Grade::Good,
+            // A small MTU counts as a fault of its node.
+            (_, 0) | (LineProperty::RoundTrip | LineProperty::Mtu, _) => Grade::Good,
             _ => Grade::Lossy,
         });
         of_links.chain(of_lines).max().unwrap_or_default()

@@ -14,6 +14,7 @@ mod grade;
 mod handle;
 mod lines;
 mod link;
+mod mtu;
 mod stream;
 mod version_skew;
 
@@ -67,6 +68,8 @@ struct NetState {
     cuts_version: u64,
     /// Packets held at each cut link, in order, with the time at which they were sent.
     held: BTreeMap<(IpAddr, IpAddr), Vec<(u64, Packet)>>,
+    /// By connection and receiving end: a packet that is too large for its path, and those that wait behind it.
+    oversized: BTreeMap<(ConnId, usize), Vec<Packet>>,
     next_packet: u64,
     /// Wakers to call after the lock on this state is released.
     wake: Vec<Waker>,
@@ -187,6 +190,7 @@ impl SimNet {
             queue: BTreeMap::new(),
             cuts_version: 0,
             held: BTreeMap::new(),
+            oversized: BTreeMap::new(),
             next_packet: 0,
             wake: Vec::new(),
             segments: 0,
@@ -310,9 +314,11 @@ impl SimNet {
 
     /// Sets a property of the line between `machine` and the other `nodes`.
     pub(crate) fn set_line(&self, machine: IpAddr, nodes: Vec<IpAddr>, property: LineProperty, value: u64) {
-        let lines = &mut self.0.lock().lines;
-        lines.nodes.extend(nodes);
-        lines.values.insert((machine, property), value);
+        self.with(|state| {
+            state.lines.nodes.extend(nodes);
+            state.lines.values.insert((machine, property), value);
+            state.retry_oversized();
+        });
     }
 
     /// Resets every link to the default quality.
@@ -322,6 +328,7 @@ impl SimNet {
             for link in state.links.values_mut() {
                 link.quality = Quality::default();
             }
+            state.retry_oversized();
         });
     }
 
@@ -467,7 +474,9 @@ impl NetState {
     }
 
     fn deliver(&mut self, packet: Packet) {
-        let Packet { conn: id, to, kind } = packet;
+        let Some(Packet { conn: id, to, kind }) = self.pass_mtu(packet) else {
+            return;
+        };
         let Some(conn) = self.conns.get_mut(&id) else {
             return;
         };

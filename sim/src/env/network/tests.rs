@@ -226,3 +226,24 @@ fn dropping_one_end_closes_the_connection() {
         assert!(net.0.lock().conns.is_empty(), "closed connections are forgotten");
     });
 }
+
+#[test]
+fn a_large_packet_holds_up_only_its_own_direction_until_the_mtu_is_restored() {
+    run(1, async |net| {
+        let (mut a, mut b) = connect(&net).await;
+        net.set_line(ip(2), vec![ip(1), ip(2)], LineProperty::Mtu, 1_400);
+        let sent = random_bytes(1_400 + 4_000 + 10);
+        for part in [&sent[..1_400], &sent[1_400..5_400], &sent[5_400..]] {
+            a.write_all(part).await.unwrap();
+        }
+        let mut received = vec![0; sent.len()];
+        b.read_exact(&mut received[..1_400]).await.unwrap();
+        assert!(timeout(Duration::from_secs(9), b.read_u8()).await.is_err());
+        b.write_u8(7).await.unwrap();
+        assert_eq!(a.read_u8().await.unwrap(), 7);
+
+        net.set_line(ip(2), Vec::new(), LineProperty::Mtu, 0);
+        b.read_exact(&mut received[1_400..]).await.unwrap();
+        assert_eq!(received, sent);
+    });
+}

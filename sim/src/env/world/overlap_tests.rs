@@ -48,6 +48,7 @@ const FAULTS: &[&str] = &[
     "do = 'round-trip', node = 'leader', by = '20ms'",
     "do = 'packet-loss', node = 1, by = '1%'",
     "do = 'bandwidth', node = 1, by = '2Mbit/s'",
+    "do = 'mtu', node = 1, by = '1400 bytes'",
     "do = 'kill', node = 1",
     "do = 'kill', node = 'leader'",
     "do = 'crash', node = 2",
@@ -110,6 +111,7 @@ impl Effects {
             LineProperty::RoundTrip,
             LineProperty::PacketLoss,
             LineProperty::Bandwidth,
+            LineProperty::Mtu,
         ] {
             effects.add(Effect::Line(property), net.line(ip(1), property));
         }

@@ -41,7 +41,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 62] = [
+static NAMES: [(&str, Arguments); 63] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -102,6 +102,7 @@ static NAMES: [(&str, Arguments); 62] = [
     ("round-trip", Line(LineProperty::RoundTrip)),
     ("packet-loss", Line(LineProperty::PacketLoss)),
     ("bandwidth", Line(LineProperty::Bandwidth)),
+    ("mtu", Line(LineProperty::Mtu)),
     ("lose-file", File(Fault::LoseFile)),
     ("shorten-file", File(Fault::ShortenFile)),
     ("hang-disk", Nodes(Fault::HangDisk)),
@@ -121,7 +122,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
     NAMES
         .iter()
-        .filter(|(_, takes)| !matches!(takes, Line(_)))
+        .filter(|(_, takes)| !matches!(takes, Line(property) if property.is_wide_area()))
         .map(|(name, _)| *name)
 }
 

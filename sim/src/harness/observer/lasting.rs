@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use checkers::consensus::lasting::{Ending, Lasting, Period, Sample, Write};
-use checkers::consensus::situation::{Condition, Situation};
+use checkers::consensus::situation::{Condition, MAX_SYNC_MS, Situation};
 use server::gateway::{Backend as _, Gateway};
 
 use super::Observer;
@@ -20,6 +20,9 @@ const INTERVAL_MS: u64 = 100;
 const ORDER_MS: u64 = 1_000;
 /// The longest read with which a disk counts as sound.
 const MAX_READ_MS: u64 = 20;
+
+/// The shortest request timeout within which a write passes disks that are [`Condition::Slow`]. It may wait for several syncs.
+const MIN_REQUEST_MS: u64 = 5 * MAX_SYNC_MS;
 
 /// The checker, and what is needed to notice the changes that leave the situation as it was.
 #[derive(Default)]
@@ -128,8 +131,14 @@ impl Observer {
                 Condition::Doubtful
             } else if host.disk().is_hung() {
                 Condition::Hung
-            } else {
+            } else if world.net().loses_large_packets(host.ip()) {
+                Condition::SmallMtu
+            } else if host.disk().faults().slow_sync == PerMillion::NEVER {
                 Condition::Healthy
+            } else if newest.health().timing.request_ms >= MIN_REQUEST_MS {
+                Condition::Slow
+            } else {
+                Condition::Doubtful
             };
             (host.id(), condition)
         };
@@ -146,11 +155,11 @@ impl Observer {
     }
 }
 
-/// Whether a disk is neither slow, full nor lying. It may hang.
+/// Whether a disk is neither very slow, full nor lying. It may hang.
 fn has_sound_disk(host: &Host) -> bool {
     let faults = host.disk().faults();
-    let is_slow =
-        faults.slow_sync != PerMillion::NEVER || faults.hangs_ms > 0 || *faults.read_ms.end() > MAX_READ_MS;
+    let has_long_syncs = faults.slow_sync != PerMillion::NEVER && *faults.slow_sync_ms.end() > MAX_SYNC_MS;
+    let is_slow = has_long_syncs || faults.hangs_ms > 0 || *faults.read_ms.end() > MAX_READ_MS;
     !is_slow && faults.capacity.is_none() && !faults.lies
 }
 

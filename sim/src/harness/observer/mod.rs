@@ -511,8 +511,11 @@ impl Observer {
             |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS || host.disk().is_hung();
         awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
         awake.retain(|host| world.net().is_diallable(host.ip()) && !self.forgers.contains(&host.id()));
-        // A leader behind an unsupported line can stall even the nodes whose own lines are good.
-        if !world.net().has_supported_lines() {
+        // A leader behind an unsupported line can stall even the nodes whose own lines are good. One that loses large packets does so
+        // until it gives way, for which the checker of lasting situations has a time limit.
+        let has_small_mtu = |node| world.net().loses_large_packets(crate::env::host::ip(node));
+        awake.retain(|host| !has_small_mtu(host.id()));
+        if !world.net().has_supported_lines() || cluster_view.leader().is_some_and(has_small_mtu) {
             awake.clear();
         }
         let stable = self.stable.after(self.grace_ms, now, majority(&awake));

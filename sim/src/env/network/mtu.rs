@@ -1,0 +1,54 @@
+//! A path with too small an MTU, which drops large packets without telling their sender.
+//!
+//! TCP retransmits such a segment in vain, and delivers nothing that follows it. The other direction of the connection, and all other
+//! connections, go on working.
+
+use std::net::IpAddr;
+
+use super::{NetState, Packet, PacketKind, SimNet};
+use crate::faults::LineProperty;
+
+/// A larger write leaves as several packets of this size, so a higher limit loses nothing.
+const FULL_PACKET_BYTES: u64 = 1_500;
+
+impl SimNet {
+    /// Whether large packets between this machine and the other nodes are lost.
+    pub(crate) fn loses_large_packets(&self, machine: IpAddr) -> bool {
+        self.0.lock().mtu(machine).is_some()
+    }
+}
+
+impl NetState {
+    fn mtu(&self, machine: IpAddr) -> Option<u64> {
+        let limit = self.lines.values.get(&(machine, LineProperty::Mtu)).copied();
+        limit.filter(|limit| (1..FULL_PACKET_BYTES).contains(limit))
+    }
+
+    /// Returns a packet that has reached its destination, unless it is too large or follows one that is.
+    pub(super) fn pass_mtu(&mut self, packet: Packet) -> Option<Packet> {
+        let (key, conn) = ((packet.conn, packet.to), self.conns.get(&packet.conn)?);
+        let is_stuck = match &packet.kind {
+            // Acknowledgements and resets don't wait for earlier data.
+            PacketKind::Credit(_) | PacketKind::Reset(_) => false,
+            _ if self.oversized.contains_key(&key) => true,
+            PacketKind::Data(bytes) => {
+                let ends = conn.ends.each_ref().map(|end| end.addr.ip());
+                let exceeds = |end: &IpAddr| self.mtu(*end).is_some_and(|mtu| bytes.len() as u64 > mtu);
+                ends.iter().all(|end| self.lines.nodes.contains(end)) && ends.iter().any(exceeds)
+            }
+            _ => false,
+        };
+        if !is_stuck {
+            return Some(packet);
+        }
+        self.oversized.entry(key).or_default().push(packet);
+        None
+    }
+
+    /// Delivers the stuck packets that fit after a change of the lines.
+    pub(super) fn retry_oversized(&mut self) {
+        for packet in std::mem::take(&mut self.oversized).into_values().flatten() {
+            self.deliver(packet);
+        }
+    }
+}
