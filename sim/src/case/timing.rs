@@ -55,6 +55,8 @@ impl OwnTiming {
     pub(crate) fn supports(&self, property: LineProperty, value: u64) -> bool {
         match property {
             LineProperty::RoundTrip => value < self.0.heartbeat_ms,
+            // It counts as a fault of its node.
+            LineProperty::Mtu => true,
             _ => value == 0 || self.0.heartbeat_ms >= WIDE_AREA_MS.0,
         }
     }

@@ -34,7 +34,7 @@ pub(crate) struct Arguments {
     /// A cluster file, whose `network`, `[timing]` and number of nodes replace the scenario's.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Also tries each topology with one node that is dead, paused or undiallable, or whose disk hangs.
+    /// Also tries each topology with one node that is dead, paused or undiallable, loses large packets, or has a hung or slow disk.
     #[arg(long)]
     node_faults: bool,
     /// Runs only these topologies, named as in the report, such as `cut12-cut13,cut12-hung1`.

@@ -191,6 +191,13 @@ impl Summary<'_> {
             let kinds = kinds.map(|(count, kind)| format!("{count} {kind}"));
             notes.push(format!("There were {}.", checkers::wording::list(kinds)));
         }
+        let degraded = count(|topology| topology.fault.is_some_and(|(fault, _)| fault.is_degraded()));
+        if degraded > 0 && end_ms - start_ms < self.template.degraded_ms() {
+            notes.push(format!(
+                "A slow disk or a small MTU was held for {}.",
+                duration(self.template.degraded_ms())
+            ));
+        }
         notes.extend(self.template.cluster_note.clone());
         notes.extend(case.timing_notes());
         notes.extend(case.rules_note());
