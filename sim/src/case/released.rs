@@ -168,6 +168,16 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     Case::of_file(file, RunSpec::parse(file, text)?)
 }
 
+impl Expect {
+    /// Evaluates the expectation against the report of a run.
+    ///
+    /// # Errors
+    /// The expectation is violated or was not checked; the error gives the reason.
+    pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
+        self.verdict(&case.into(), report).to_result()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

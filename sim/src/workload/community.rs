@@ -4,9 +4,13 @@ use ledger::AssetId;
 use ledger::model::roster::{RosterId, roster_id};
 use serde_json::{Value, json};
 
+use super::FIRST_EPOCH;
 use super::week::Week;
-use super::{FIRST_EPOCH, probes};
 use crate::support::rng::{PerMillion, Rng};
+
+/// The probes' seller and its buyers, each with the watt-hours that it draws in a turn.
+pub(super) const PROBED_METERS: [(&str, i64); 3] =
+    [("school-roof", -1_000), ("bakery", 700), ("laundry", 700)];
 
 /// The assets and the contracts between them.
 pub(super) struct Community {
@@ -96,7 +100,7 @@ impl Community {
     /// Every delivery of the run is then one of the probes'.
     pub(super) fn of_probes() -> Self {
         const METER: &str = "street-light";
-        let assets = std::iter::once(METER).chain(probes::METERS.map(|(meter, _)| meter));
+        let assets = std::iter::once(METER).chain(PROBED_METERS.map(|(meter, _)| meter));
         Community {
             meters: vec![Member {
                 id: METER.to_owned(),

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::FIRST_EPOCH;
 use super::client::Client;
+use super::community::PROBED_METERS;
 
 /// The interval at which a probe reports and seals an epoch. The probes take turns within it.
 const INTERVAL_MS: u64 = 3_000;
@@ -18,12 +19,9 @@ pub(super) const FIRST_NUMBER: u64 = 200;
 /// The turns go round this many epochs and then correct them, because the final checks read every epoch on every node.
 const EPOCHS: u64 = 12;
 
-/// The seller and its buyers, each with the watt-hours that it draws in a turn.
-pub(super) const METERS: [(&str, i64); 3] = [("school-roof", -1_000), ("bakery", 700), ("laundry", 700)];
-
 /// The parameters of `contract.add` for each PPA. The merit order is neither that of their ids nor that of their creation.
 pub(super) fn contracts() -> [Value; 2] {
-    let [(seller, _), (second, _), (first, _)] = METERS;
+    let [(seller, _), (second, _), (first, _)] = PROBED_METERS;
     [(second, 2, 150_000), (first, 1, 200_000)].map(|(buyer, priority, price)| {
         json!({
             "contractId": format!("ppa-{buyer}"), "assetId": seller, "partnerId": buyer, "direction": "to", "delivery": "matched",
@@ -48,7 +46,7 @@ impl Client {
                 continue;
             }
             let epoch = FIRST_EPOCH + (round * nodes + place) % EPOCHS;
-            let values = METERS.map(|(meter, consumption)| Reported {
+            let values = PROBED_METERS.map(|(meter, consumption)| Reported {
                 meter: meter.to_owned(),
                 epoch,
                 consumption,

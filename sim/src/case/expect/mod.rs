@@ -15,9 +15,9 @@ use self::evaluate::{
     check_leader_after_heal, check_leads, check_minority_refuses, check_response_time, first_event,
 };
 use self::limits::{check_at_most, check_writes_resume, unknown_counter};
+use super::RunSpec;
 use super::guarantees::Guarantees;
 use super::verdict::Verdict;
-use super::{Case, RunSpec};
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::EventKind;
@@ -148,7 +148,7 @@ pub enum Expect {
     Refuses(u64, u64),
     /// An expectation that needs a community.
     Community(Box<CommunityExpectation>),
-    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a [`Case`] holds it
+    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a [`Case`](super::Case) holds it
     /// in this form.
     Program(Box<ProgramSpec>),
 }
@@ -284,14 +284,6 @@ impl Expect {
             Expect::Breaks(checker) => Some(checker),
             _ => None,
         }
-    }
-
-    /// Evaluates the expectation against the report of a run.
-    ///
-    /// # Errors
-    /// The expectation is violated or was not checked; the error gives the reason.
-    pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
-        self.verdict(&case.into(), report).to_result()
     }
 
     /// Like [`Expect::judge`], with the evidence.
