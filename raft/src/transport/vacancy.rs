@@ -5,8 +5,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// How long a pre-vote is evidence of a silent leader. Pre-votes repeat until there is a new one, so an older one had no effect.
-const PRE_VOTE_VALID: Duration = Duration::from_secs(15);
+/// How long a cause is evidence. Pre-votes repeat until there is a new leader, so an older cause had no effect.
+const VALID: Duration = Duration::from_secs(15);
 
 /// Why a leadership ended. Within a term, a later variant explains the earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,12 +36,13 @@ pub(crate) struct Vacancy(Mutex<Option<(Cause, Instant)>>);
 impl Vacancy {
     pub(crate) fn note(&self, cause: Cause) {
         let mut known = self.0.lock();
-        *known = (*known).max(Some((cause, Instant::now())));
+        let recent = known.filter(|(_, at)| at.elapsed() < VALID);
+        *known = recent.max(Some((cause, Instant::now())));
     }
 
     /// Returns the cause, if there is one, and forgets it.
     pub(crate) fn take(&self) -> Option<Cause> {
         let (cause, at) = self.0.lock().take()?;
-        (cause != Cause::Silent || at.elapsed() < PRE_VOTE_VALID).then_some(cause)
+        (at.elapsed() < VALID).then_some(cause)
     }
 }

@@ -3,9 +3,9 @@
 //! # Leadership comes to rest
 //!
 //! The replica checks every successor. It refuses one with an alarm or a hung disk, and replaces an undiallable leader only by a node
-//! that a majority can dial, so none of these faults is passed on. A handover for [`Reason::Links`] raises a rank. That leaves two ways
-//! for leadership to return: a handover fails, or its successor turns out to be [`Reason::Stalled`], which no check foresees. Both are
-//! paced here, by counts that outlast terms.
+//! that a majority can dial, so none of these faults is passed on. A handover for [`Reason::Links`] raises a rank. A handover can
+//! also fail, which is paced here by counts that outlast terms. No check foresees that a successor is [`Reason::Stalled`] too, so if
+//! the whole network loses large packets, each leader gives way in turn after [`Limits::stall`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -31,8 +31,6 @@ const WITHOUT_CERTIFICATES: (Duration, Duration) = (Duration::from_secs(6), Dura
 const WITH_CERTIFICATES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(86_400));
 /// How long all links must work before those handovers are forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
-/// Certification counts as stopped once a block has waited this long while no other was certified.
-const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Why a leader hands over. All but the last are faults of its own, and are tried in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +67,8 @@ pub(super) enum Outcome {
 /// The times that depend on the cluster's timing.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
-    /// How long nothing is committed before a leader whose appends time out gives way.
+    /// How long nothing is committed before a leader whose appends time out gives way. Certification counts as stopped once a block
+    /// has waited this long while no other was certified.
     pub(super) stall: Duration,
     /// How long followers may need to call again after a start, a pause or a partition.
     pub(super) reconnect: Duration,
@@ -148,7 +147,7 @@ pub(super) fn decide(
 
     let running = state.running.map(|(reason, _)| reason);
     let attempt = if faults.is_empty() {
-        let certifies = seen.has_signers && !state.uncertified.has_lasted(CERTIFICATE_PATIENCE, now);
+        let certifies = seen.has_signers && !state.uncertified.has_lasted(limits.stall, now);
         let is_sound = !(seen.has_timeouts || seen.is_disk_hung || seen.is_uncalled);
         let is_due = in_office && is_sound && running.is_none() && state.links.is_due(certifies, now);
         is_due.then_some(Reason::Links)
