@@ -238,6 +238,12 @@ impl Member {
         let pending = admin::pending_notice(&answer)?;
         if let Some(files) = shortened {
             files.write()?;
+            if pending.is_some() {
+                errln!(
+                    "Your files no longer list node {id}. If the others decline, restore it with: {} CARD --id {id}",
+                    as_called("gridseal member add")
+                );
+            }
         }
         if pending.is_none() {
             wait(&client, id, reached).await?;

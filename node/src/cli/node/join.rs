@@ -38,6 +38,9 @@ pub(super) struct Join {
     fingerprint: Vec<String>,
 }
 
+/// The name under which the cards' certificates are trusted while joining.
+const TRUST_SOURCE: &str = "--join";
+
 /// A card and its file.
 type CardFile = (PathBuf, SignedCard);
 
@@ -75,8 +78,14 @@ impl Join {
         let key_path = cards::node_key(data)
             .ok_or_else(|| at(data)("has no node's key; first run `gridseal keys card`"))?;
         let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
+        if cluster_path(place).exists() {
+            // Cards without a certificate rely on the CA that this file names.
+            cluster_file::find(Some(cluster_path(place)))?;
+        }
         let genesis = fetch_genesis(&others, fingerprint).await?;
         let statuses = ask_founders(&others, &genesis).await?;
+        // From here on only the files count, so that the running node can stop trusting a removed member.
+        gridseal_client::trust(Path::new(TRUST_SOURCE), Vec::new()).map_err(Failure::Usage)?;
         let mut members = BTreeMap::new();
         for status in &statuses {
             members = identify(status, &own, &others)?;
@@ -162,7 +171,7 @@ async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
     let certificates = cards
         .iter()
         .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
-    gridseal_client::trust(Path::new("--join"), certificates.collect()).map_err(Failure::Usage)?;
+    gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::Usage)?;
     let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
     client::check_listening(&nodes).await?;
     Ok(Client::new(nodes, PATIENCE))
