@@ -42,7 +42,19 @@ async fn failover(sync_ms: &[u64]) -> Duration {
     began.elapsed()
 }
 
+async fn assert_failover(sync_ms: &[u64]) {
+    let took = failover(sync_ms).await;
+    assert!(took < Duration::from_secs(15), "{sync_ms:?}: {took:?}");
+}
+
 #[tokio::test(start_paused = true)]
+async fn slow_disks_elect_a_leader() {
+    assert_failover(&[1, 1_000]).await;
+    assert_failover(&[1_000, 1_000]).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: run by `.ci/release sim`"]
 async fn every_mix_of_quick_and_slow_disks_elects_a_leader() {
     const SYNC_MS: [u64; 3] = [1, 400, 1_000];
     for others in [2, 3, 4] {
@@ -50,8 +62,7 @@ async fn every_mix_of_quick_and_slow_disks_elects_a_leader() {
             let sync_ms = Vec::from_iter((0..others).map(|place| SYNC_MS[mix / 3usize.pow(place) % 3]));
             // Ties go to the higher id, so the order matters. Both extremes are tried.
             if sync_ms.is_sorted() || sync_ms.iter().rev().is_sorted() {
-                let took = failover(&sync_ms).await;
-                assert!(took < Duration::from_secs(15), "{sync_ms:?}: {took:?}");
+                assert_failover(&sync_ms).await;
             }
         }
     }
