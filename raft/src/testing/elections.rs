@@ -39,7 +39,12 @@ async fn failover(sync_ms: &[u64]) -> Duration {
     isolate(&links, 1, size);
     let began = Instant::now();
     write(&Vec::from_iter(&replicas[1..]), "second").await;
-    began.elapsed()
+    let took = began.elapsed();
+    // The group would otherwise go on running beside the next one.
+    for replica in &replicas {
+        replica.shutdown().await.expect("a healthy disk");
+    }
+    took
 }
 
 async fn assert_failover(sync_ms: &[u64]) {
