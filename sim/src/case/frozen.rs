@@ -13,8 +13,8 @@ const FROZEN_MS: u64 = 45_000;
 const MIN_DURATION_MS: u64 = 10_000;
 /// The share of seeds that keep all of their faults. Together, these mostly leave a cluster to which nothing is promised.
 const KEEPS_ALL: PerMillion = PerMillion::percent(10);
-/// The share of seeds that cut links for the phase, because partial partitions are rare otherwise.
-const CUTS_LINKS: PerMillion = PerMillion::percent(30);
+/// The share of the seeds without a lastingly faulty node that cut links for the phase, because partial partitions are rare otherwise.
+const CUTS_LINKS: PerMillion = PerMillion::percent(50);
 
 impl Case {
     /// Keeps faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Most seeds keep only
@@ -25,7 +25,8 @@ impl Case {
             return self;
         }
         let rng = &mut Rng::fork(self.seed, "frozen cuts");
-        let faulty = (!rng.chance(KEEPS_ALL)).then(|| self.faultiest_node(rng));
+        let (keeps_all, lasting) = (rng.chance(KEEPS_ALL), self.lastingly_faulty_node());
+        let faulty = (!keeps_all).then(|| lasting.unwrap_or_else(|| rng.within(1..=self.nodes)));
         let mut first_steps = faulty.map_or(Vec::new(), |node| self.end_faults_except_of(node));
         for (at_ms, fault) in &mut self.steps {
             let is_kept = faulty.is_none_or(|node| fault.nodes() == [node]);
@@ -39,7 +40,7 @@ impl Case {
                 *ms = from_ms + FROZEN_MS - *at_ms;
             }
         }
-        if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
+        if self.nodes >= 3 && (keeps_all || lasting.is_none()) && rng.chance(CUTS_LINKS) {
             let mut links =
                 Vec::from_iter((1..=self.nodes).flat_map(|b| (1..b).map(move |a| Fault::Cut(a, b))));
             rng.shuffle(&mut links);
@@ -60,15 +61,14 @@ impl Case {
         self.clients == 0 && self.mix.probes_from_ms.is_some() && self.steps.iter().any(is_slow)
     }
 
-    /// A node that stays faulty anyway, or else one that loses large packets, or else any.
-    fn faultiest_node(&self, rng: &mut Rng) -> u64 {
+    /// A node that stays faulty anyway, or else one that loses large packets.
+    fn lastingly_faulty_node(&self) -> Option<u64> {
         let damaged = self.steps.iter().find_map(|(_, fault)| fault.damages());
         let behind_mtu = self.steps.iter().find_map(|(_, fault)| match fault {
             Fault::Line(node, LineProperty::Mtu, _) => Some(*node),
             _ => None,
         });
-        let faulty = damaged.or(self.corrupt.keys().next().copied()).or(behind_mtu);
-        faulty.unwrap_or_else(|| rng.within(1..=self.nodes))
+        damaged.or(self.corrupt.keys().next().copied()).or(behind_mtu)
     }
 
     /// The steps that leave only the faults of one node, and the disks that are not too slow for the promise of writes.
@@ -133,7 +133,7 @@ mod tests {
             healed += usize::from(steps.contains(&(30_000, Fault::Heal)));
             assert_eq!(crate::case::parse("case.toml", &case.to_toml()), Ok(case));
         }
-        assert!((8..25).contains(&with_cuts), "{with_cuts}");
+        assert!((3..25).contains(&with_cuts), "{with_cuts}");
         assert!((35..50).contains(&healed), "{healed}");
     }
 }
