@@ -12,9 +12,12 @@ enum Guard<'a> {
     Needless,
     /// The ledger does, when it applies the envelope. It opens no request, and it remembers the nonce for retries.
     Ledger,
-    /// The leader does, with a function that returns the outcome if further signatures can't change it.
-    Leader(Box<dyn Fn(&Ledger) -> Option<Outcome> + 'a>),
+    /// The leader does.
+    Leader(Check<'a>),
 }
+
+/// Returns the outcome if further signatures can't change it.
+type Check<'a> = Box<dyn Fn(&Ledger) -> Option<Outcome> + 'a>;
 
 /// There is no wildcard, so that a new action doesn't compile until it has a guard.
 #[deny(clippy::wildcard_enum_match_arm)]

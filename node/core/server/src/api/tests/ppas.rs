@@ -197,7 +197,7 @@ fn a_retried_merit_order_reports_its_own_change_after_a_later_one() {
     };
     let first = order("first", ["rest", "sun"]);
     assert_eq!(
-        (first.status, &first.body[0]["contractId"]),
+        (first.status.as_u16(), &first.body[0]["contractId"]),
         (200, &json!("rest"))
     );
     assert_eq!(order("later", ["sun", "rest"]).body[0]["contractId"], "sun");
