@@ -229,6 +229,6 @@ mod tests {
             }
         }
         assert_eq!(relative_path(&folders[1], &folders[1]), Some(PathBuf::new()));
-        assert_eq!(relative_path(&folders[1], Path::new("/dev")), None);
+        assert_eq!(relative_path(&folders[1], Path::new("/")), None);
     }
 }
