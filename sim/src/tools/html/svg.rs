@@ -69,7 +69,7 @@ pub(super) fn draw(
     )
 }
 
-/// Draws the part of a run that lies in a window of virtual milliseconds.
+/// Draws the part of a run within a window of virtual milliseconds.
 fn picture(
     case: &RunSpec,
     run: &RunReport,
