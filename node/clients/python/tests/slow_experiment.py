@@ -7,7 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-PAGE = Path(__file__).parents[4] / "docs/research/partition-experiment.md"
+PAGE = Path(__file__).parents[4] / "docs/guides/experiment.md"
 # Student's t for a 95 % interval over seven values.
 T_OF_SEVEN = 2.446912
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import gridseal
 
-DOCS = Path(__file__).parents[4] / "docs/research"
+DOCS = Path(__file__).parents[4] / "docs/guides"
 
 
 def run(page, tmp_path):
