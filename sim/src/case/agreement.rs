@@ -75,11 +75,10 @@ impl Agreement {
             .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
         let left_out = evidence.left_out_of("agreement");
         let around = |span| AroundFault::new(span, timeline, &events, &left_out, deliveries);
-        let highest = |at_ms| deliveries.highest_before(at_ms, &left_out);
         let lasting = timeline.events.iter().filter_map(|event| match &event.what {
             EventKind::Lasting(period) => Some(LastingDeliveries {
                 from_ms: period.from_ms,
-                delivered_wh: highest(period.until_ms + 1) - highest(period.from_ms + 1),
+                delivered_wh: deliveries.during(period, &left_out),
             }),
             _ => None,
         });

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checkers::consensus::lasting::Period;
 use ledger::Ledger;
 use ledger::model::contract::{Contract, Direction};
 use serde::Serialize;
@@ -78,8 +79,13 @@ impl Deliveries {
         Some(earlier.last().map_or(0, |(_, total)| *total))
     }
 
+    /// The energy that was delivered during a period, by the ledgers of all nodes but those `left_out`.
+    pub(super) fn during(&self, period: &Period, left_out: &[u64]) -> i64 {
+        self.highest_before(period.until_ms + 1, left_out) - self.highest_before(period.from_ms + 1, left_out)
+    }
+
     /// The highest total that any node but those `left_out` had had before a time.
-    pub(super) fn highest_before(&self, at_ms: u64, left_out: &[u64]) -> i64 {
+    fn highest_before(&self, at_ms: u64, left_out: &[u64]) -> i64 {
         let compared = self.totals.iter().filter(|(node, _)| !left_out.contains(node));
         let changes = compared.flat_map(|(_, totals)| totals);
         let earlier = changes.filter(|(changed_ms, _)| *changed_ms < at_ms);

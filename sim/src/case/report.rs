@@ -8,6 +8,7 @@ use checkers::evidence::Evidence;
 use serde::ser::SerializeMap as _;
 use serde::{Serialize, Serializer};
 
+use super::deliveries::Deliveries;
 use crate::env::world::{AMID_CHANGE, World};
 use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::program::ProgramReport;
@@ -25,6 +26,13 @@ pub(crate) const PROMISE_COUNTERS: [(&str, &str); 2] = [
         "promised certificates went on",
     ),
 ];
+
+/// The counter of the situations that lasted long enough for those promises.
+pub(crate) const LASTED: &str = "conditions lasted";
+/// The counter of those in which a PPA delivered energy.
+pub(crate) const DELIVERED: &str = "PPAs delivered under lasting conditions";
+/// The counter of the seals that at least two nodes computed alike.
+pub(crate) const COMPARED: &str = "seals compared";
 
 /// The result of a run.
 #[derive(Clone, Debug, Serialize)]
@@ -124,7 +132,10 @@ impl Report {
     }
 
     /// Adds the situations that lasted long enough for the promises of progress.
-    pub(crate) fn add_lasting(&mut self, periods: Vec<Period>) {
+    pub(crate) fn add_lasting(&mut self, periods: Vec<Period>, deliveries: &Deliveries) {
+        let has_delivered = |period: &&Period| deliveries.during(period, &[]) > 0;
+        self.count(LASTED, periods.len() as u64);
+        self.count(DELIVERED, periods.iter().filter(has_delivered).count() as u64);
         for period in periods {
             for (progress, (promised, went_on)) in [period.writes, period.certificates]
                 .into_iter()
@@ -151,6 +162,9 @@ impl Report {
 
     /// Records the evidence of several checkers.
     pub(crate) fn add_evidence(&mut self, evidence: Evidence) {
+        if evidence.seals_compared > 0 {
+            self.count(COMPARED, evidence.seals_compared);
+        }
         self.add_event(EventKind::Checked(Box::new(evidence)));
     }
 

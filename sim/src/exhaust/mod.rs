@@ -88,7 +88,7 @@ impl Arguments {
     /// Runs one topology from a file in `drafts`, and keeps its scenario if it fails.
     fn run_one(&self, template: &Template, topology: Topology, drafts: &Path) -> io::Result<Run> {
         let name = format!("{}-voters-{}.toml", topology.voters, topology.name());
-        let (draft, case) = (drafts.join(&name), template.scenario(&topology));
+        let (draft, mut case) = (drafts.join(&name), template.scenario(&topology));
         std::fs::write(&draft, case.to_toml()).map_err(|error| write_error(&draft, &error))?;
         let mut arguments = vec![OsString::from("replay"), draft.into()];
         arguments.extend(self.plant.iter().flat_map(|bug| ["--plant".into(), bug.into()]));
@@ -102,6 +102,7 @@ impl Arguments {
         }
         let run = Run::new(template, topology, outcome, self.out.join(name));
         if let Some((_, file)) = &run.failure {
+            case.expect.extend(run.lacks.clone());
             let written = std::fs::create_dir_all(&self.out)
                 .and_then(|()| std::fs::write(file, case.to_toml_for(file)));
             written.map_err(|error| write_error(file, &error))?;

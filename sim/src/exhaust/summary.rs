@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 
 use super::scenario::Template;
 use super::topology::Topology;
+use crate::case::Expect;
+use crate::case::report::{COMPARED, DELIVERED, LASTED, PROMISE_COUNTERS};
 use crate::faults::duration::duration;
 use crate::support::availability::{Availability, Worst};
 use crate::support::child::CaseOutcome;
@@ -66,6 +68,8 @@ pub(super) struct Run {
     availability: Availability,
     /// Why the run failed, and the file that repeats it.
     pub(super) failure: Option<(String, PathBuf)>,
+    /// If it failed only for lack of evidence: the expectation without which that file would pass.
+    pub(super) lacks: Option<Expect>,
 }
 
 impl Run {
@@ -80,15 +84,12 @@ impl Run {
         let delivered_wh = held.map_or(0, |held| held.delivered_wh);
         let violation = outcome.outcome.violations.first();
         let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
+        let failure = violation.or(outcome.unmet.into_iter().next());
         // A user's clients needn't write, trade or seal, but the probes do.
-        let unchecked = match &period {
-            _ if template.is_users => None,
-            None => Some("the cluster kept changing, so the promises were not checked"),
-            Some(period) => lack_of_evidence(period, delivered_wh, outcome.nodes_agree),
-        };
-        let failure = violation
-            .or(outcome.unmet.into_iter().next())
-            .or(unchecked.map(str::to_owned));
+        let (unchecked, lacks) = lack_of_evidence(period.as_ref(), delivered_wh, outcome.nodes_agree)
+            .filter(|_| !template.is_users && failure.is_none())
+            .unzip();
+        let failure = failure.or(unchecked.map(str::to_owned));
         Run {
             topology,
             period,
@@ -98,6 +99,7 @@ impl Run {
             delivered_wh,
             availability: outcome.availability,
             failure: failure.map(|why| (why, file)),
+            lacks,
         }
     }
 
@@ -128,15 +130,34 @@ impl Run {
     }
 }
 
-/// Says what the probes should have shown in a topology, but didn't.
-fn lack_of_evidence(period: &Period, delivered_wh: i64, nodes_agree: Option<bool>) -> Option<&'static str> {
-    let courses = [period.writes, period.certificates].map(Course::of);
-    if courses.contains(&Course::NotShown) {
-        Some("the probes saw no progress where it is promised")
+/// Says what the probes should have shown in a topology, but didn't, and returns the expectation that asks a scenario for it.
+fn lack_of_evidence(
+    period: Option<&Period>,
+    delivered_wh: i64,
+    nodes_agree: Option<bool>,
+) -> Option<(&'static str, Expect)> {
+    let once = |counter: &str| Expect::AtLeast(1, counter.to_owned());
+    let Some(period) = period else {
+        return Some((
+            "the cluster kept changing, so the promises were not checked",
+            once(LASTED),
+        ));
+    };
+    let mut promises = [period.writes, period.certificates]
+        .into_iter()
+        .zip(PROMISE_COUNTERS);
+    if let Some((_, (_, went_on))) = promises.find(|(progress, _)| Course::of(*progress) == Course::NotShown)
+    {
+        Some(("the probes saw no progress where it is promised", once(went_on)))
     } else if period.writes.promised && delivered_wh <= 0 {
-        Some("no PPA delivered energy, although writes are promised")
+        Some((
+            "no PPA delivered energy, although writes are promised",
+            once(DELIVERED),
+        ))
     } else {
-        nodes_agree.is_none().then_some("agreement not checked")
+        nodes_agree
+            .is_none()
+            .then_some(("agreement not checked", once(COMPARED)))
     }
 }
 
@@ -359,25 +380,43 @@ mod tests {
 
     #[test]
     fn probes_must_deliver_wherever_writes_are_promised_and_always_show_agreement() {
-        let lack = |promised, delivered_wh, nodes_agree| {
-            let writes = Progress {
-                promised,
-                went_on: promised,
-            };
-            lack_of_evidence(
-                &Period {
-                    writes,
-                    ..Period::default()
-                },
-                delivered_wh,
-                nodes_agree,
-            )
-        };
-        assert_eq!(
-            [lack(true, 1, Some(true)), lack(false, 0, Some(true))],
-            [None, None]
+        let progress = |promised, went_on| Progress { promised, went_on };
+        let (seen, unseen, none) = (
+            progress(true, true),
+            progress(true, false),
+            progress(false, false),
         );
-        assert!(lack(true, 0, Some(true)).is_some_and(|why| why.starts_with("no PPA delivered")));
-        assert_eq!(lack(false, 0, None), Some("agreement not checked"));
+        for (both, delivered_wh, nodes_agree, expected) in [
+            (Some([seen, seen]), 1, Some(true), None),
+            (Some([none, none]), 0, Some(true), None),
+            (None, 0, Some(true), Some("at least 1 of conditions lasted")),
+            (
+                Some([unseen, seen]),
+                1,
+                Some(true),
+                Some("at least 1 of promised writes went on"),
+            ),
+            (
+                Some([seen, unseen]),
+                1,
+                Some(true),
+                Some("at least 1 of promised certificates went on"),
+            ),
+            (
+                Some([seen, none]),
+                0,
+                Some(true),
+                Some("at least 1 of PPAs delivered under lasting conditions"),
+            ),
+            (Some([none, none]), 0, None, Some("at least 1 of seals compared")),
+        ] {
+            let period = both.map(|[writes, certificates]| Period {
+                writes,
+                certificates,
+                ..Period::default()
+            });
+            let lack = lack_of_evidence(period.as_ref(), delivered_wh, nodes_agree);
+            assert_eq!(lack.map(|(_, expect)| expect.to_string()).as_deref(), expected);
+        }
     }
 }

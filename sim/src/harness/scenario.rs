@@ -299,7 +299,7 @@ impl<'a> Run<'a> {
         result.add_programs(self.programs.finish(self.world.now_ms()));
         result.deliveries = std::mem::take(&mut self.observer.deliveries);
         let report = &mut result.report;
-        report.add_lasting(self.observer.lasting_periods());
+        report.add_lasting(self.observer.lasting_periods(), &result.deliveries);
         self.dishonest.add_to(report);
         report.count("rules", self.view.lock().rules());
         if let lines @ 1.. = self.case.lines_beyond_timing() {
