@@ -26,8 +26,8 @@ const MARGIN_MS: u64 = 1_000;
 
 /// How long a topology with a degraded node is held at least. Writes have 30 s, and the last one then needs time to fail.
 const DEGRADED_MS: u64 = 45_000;
-/// Heartbeats and votes fit into a packet of this size, and the entry of a probe's write doesn't.
-const MTU_BYTES: u64 = 256;
+/// Heartbeats, votes and a probe's forwarded write fit into a packet of this size, and the write's log entry doesn't.
+const MTU_BYTES: u64 = 400;
 
 /// What all runs share.
 pub(super) struct Template {
