@@ -27,7 +27,8 @@ fn fields(name: &str) -> Vec<String> {
     };
     let only = |fields: &str| vec![fields.to_owned()];
     match name {
-        "ring" | "shatter" | "heal" | "crash-at-change" | "stall-followers" | "restart-follower" => only(""),
+        "ring" | "shatter" | "heal" | "smooth" | "crash-at-change" | "stall-followers"
+        | "restart-follower" => only(""),
         _ if name.ends_with("-leader") => only(""),
         "good-link" => only("from = 1\nto = 2"),
         "one-way" | "slow-link" | "lossy-link" | "breaking-link" => only("from = 'leader'\nto = 2"),

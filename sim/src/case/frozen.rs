@@ -1,6 +1,8 @@
 //! Gives a generated case a last phase in which nothing changes. Random faults come every few seconds, and would shake loose a cluster
 //! that is stuck.
 
+use std::collections::BTreeSet;
+
 use checkers::consensus::situation::MAX_SYNC_MS;
 
 use super::RunSpec;
@@ -8,11 +10,13 @@ use crate::faults::{Fault, LineProperty};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were under way.
-const FROZEN_MS: u64 = 45_000;
+const FROZEN_MS: u64 = 55_000;
 /// A shorter case is meant to be quick, and would spend most of its time in the phase, so it gets none.
 const MIN_DURATION_MS: u64 = 10_000;
 /// The share of seeds that keep all of their faults. Together, these mostly leave a cluster to which nothing is promised.
 const KEEPS_ALL: PerMillion = PerMillion::percent(10);
+/// The share of the other seeds in which lossy links and slow reads end. These affect every node, and weaken or void the promises.
+const SMOOTHS: PerMillion = PerMillion::percent(85);
 /// The share of the seeds without a lastingly faulty node that cut links for the phase, because partial partitions are rare otherwise.
 const CUTS_LINKS: PerMillion = PerMillion::percent(50);
 
@@ -47,6 +51,7 @@ impl RunSpec {
             links.truncate(rng.within(1..=self.nodes - 1) as usize);
             first_steps.extend(links);
         }
+        first_steps.extend((!keeps_all && rng.chance(SMOOTHS)).then_some(Fault::Smooth));
         let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
         let first_steps = first_steps.into_iter().map(|step| (from_ms, step));
         self.steps.splice(position..position, first_steps);
@@ -55,10 +60,20 @@ impl RunSpec {
         self
     }
 
-    /// Whether only probes write beside a slow disk. They test the promise of writes, which needs the default request timeout.
+    /// Whether probes write beside a slow disk. They test the promise of writes, which needs the default request timeout.
     pub(crate) fn probes_slow_disks(&self) -> bool {
-        let is_slow = |(_, fault): &(u64, Fault)| matches!(fault.effect(), Fault::LateDisk(..));
-        self.clients == 0 && self.mix.probes_from_ms.is_some() && self.steps.iter().any(is_slow)
+        let Some(from_ms) = self.mix.probes_from_ms else {
+            return false;
+        };
+        let mut slow = BTreeSet::new();
+        for (at_ms, fault) in &self.steps {
+            match fault.effect() {
+                Fault::LateDisk(node, _) => slow.insert(*node),
+                Fault::SlowDisk(node, false) if *at_ms <= from_ms => slow.remove(node),
+                _ => continue,
+            };
+        }
+        !slow.is_empty()
     }
 
     /// A node that stays faulty anyway, or else one that loses large packets.
@@ -110,12 +125,12 @@ mod tests {
         let short = RunSpec::of_seed(1, 5, 9_000);
         assert_eq!(short.clone().with_frozen_phase(), short);
         let longer = RunSpec::of_seed(1, 5, 10_000).with_frozen_phase();
-        assert_eq!(longer.duration_ms, 55_000);
+        assert_eq!(longer.duration_ms, 65_000);
     }
 
     #[test]
     fn no_fault_begins_or_is_ended_in_the_frozen_phase_and_the_case_round_trips() {
-        let (mut with_cuts, mut healed) = (0, 0);
+        let (mut with_cuts, mut healed, mut smooth) = (0, 0, 0);
         for seed in 0..50 {
             let before = RunSpec::of_seed(seed, RunSpec::founders(seed), 30_000);
             let case = before.clone().with_frozen_phase();
@@ -131,9 +146,27 @@ mod tests {
             let is_cut = |(at_ms, fault): &(u64, Fault)| *at_ms == 30_000 && matches!(fault, Fault::Cut(..));
             with_cuts += usize::from(steps.iter().any(is_cut));
             healed += usize::from(steps.contains(&(30_000, Fault::Heal)));
+            smooth += usize::from(steps.contains(&(30_000, Fault::Smooth)));
             assert_eq!(RunSpec::parse("case.toml", &case.to_toml()), Ok(case));
         }
         assert!((3..25).contains(&with_cuts), "{with_cuts}");
         assert!((35..50).contains(&healed), "{healed}");
+        assert!((30..healed).contains(&smooth), "{smooth}");
+    }
+
+    #[test]
+    fn a_slow_disk_matters_to_the_probes_unless_it_has_recovered_when_they_begin() {
+        for (recovers_ms, expected) in [(5_000, false), (5_001, true)] {
+            let mut case = RunSpec {
+                steps: vec![
+                    (1_000, Fault::LateDisk(2, 700)),
+                    (recovers_ms, Fault::SlowDisk(2, false)),
+                ],
+                ..RunSpec::default()
+            };
+            assert!(!case.probes_slow_disks());
+            case.mix.probes_from_ms = Some(5_000);
+            assert_eq!(case.probes_slow_disks(), expected);
+        }
     }
 }

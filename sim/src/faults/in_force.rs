@@ -52,6 +52,7 @@ impl InForce {
     pub(crate) fn forget(&mut self, step: &Fault) {
         match step {
             Fault::Heal => self.0.retain(|entry| !matches!(entry.end, Fault::Ends(_))),
+            Fault::Smooth => self.0.retain(|entry| !matches!(entry.end, Fault::Link(..))),
             Fault::Ends(_) => {
                 let ended = self.0.iter().enumerate().filter(|(_, entry)| entry.end == *step);
                 if let Some((position, _)) = ended.min_by_key(|(_, entry)| entry.until_ms.is_some()) {

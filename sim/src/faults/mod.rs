@@ -165,6 +165,8 @@ pub enum Fault {
     FailDirSync(u64, FileKind),
     /// Like [`Fault::Restart`], but the end of the log is overwritten with zeros while the node is down.
     ZeroLogEnd(u64),
+    /// Every link between nodes becomes good and every read of a disk instant, whatever a rough world began with.
+    Smooth,
 }
 
 /// A kind of durable file.
@@ -330,6 +332,7 @@ impl fmt::Display for Fault {
                 file.dir()
             ),
             Fault::Heal => f.write_str("all partitions heal"),
+            Fault::Smooth => f.write_str("all links become good, and all disks read at once"),
             Fault::Ends(cut) => write!(f, "ends: {cut}"),
             Fault::Reset(a, b) => write!(f, "connections reset: n{a}, n{b}"),
             Fault::Lose(a, b) => write!(f, "connections dropped silently: n{a}, n{b}"),

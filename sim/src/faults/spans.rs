@@ -21,6 +21,7 @@ impl Fault {
         matches!(
             self,
             Fault::Heal
+                | Fault::Smooth
                 | Fault::Ends(_)
                 | Fault::Start(_)
                 | Fault::SlowDisk(_, false)

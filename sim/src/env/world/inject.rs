@@ -148,6 +148,7 @@ impl World {
                 self.update_undiallable();
                 self.net.heal(|_, _| true);
             }
+            Fault::Smooth => self.smooth(),
             Fault::Ends(cut) => self.end_cut(cut),
             Fault::Undiallable(_) => {
                 self.cut(fault, []);
@@ -244,6 +245,17 @@ impl World {
             }
             // `inject` starts processes itself, and a client carries out the other admin operations.
             _ => {}
+        }
+    }
+
+    /// See [`Fault::Smooth`].
+    fn smooth(&self) {
+        for from in &self.nodes {
+            from.disk()
+                .change(|faults| faults.read_ms = DiskFaults::default().read_ms);
+            for to in self.nodes.iter().filter(|to| to.id() != from.id()) {
+                self.net.set_quality(from.ip(), to.ip(), quality(LinkKind::Good));
+            }
         }
     }
 

@@ -41,7 +41,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 63] = [
+static NAMES: [(&str, Arguments); 64] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -108,6 +108,7 @@ static NAMES: [(&str, Arguments); 63] = [
     ("hang-disk", Nodes(Fault::HangDisk)),
     ("fail-dir-sync", File(Fault::FailDirSync)),
     ("zero-log-end", Nodes(Fault::ZeroLogEnd)),
+    ("smooth", NoFields(Fault::Smooth)),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -265,7 +266,7 @@ impl Fault {
     /// Whether this step ends that fault.
     pub(super) fn undoes(&self, fault: &Fault) -> bool {
         match (self, fault.undone_by()) {
-            (Fault::Heal, Some(Fault::Ends(_))) => true,
+            (Fault::Heal, Some(Fault::Ends(_))) | (Fault::Smooth, Some(Fault::Link(..))) => true,
             (_, end) => end.as_ref() == Some(self),
         }
     }

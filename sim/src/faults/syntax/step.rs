@@ -410,7 +410,9 @@ mod tests {
     fn every_generated_fault_round_trips() {
         let mut kinds = BTreeSet::new();
         for seed in 0..300 {
-            for (at, fault) in Plan::draw_with_operations(seed, 5, 30_000).steps {
+            let drawn = Plan::draw_with_operations(seed, 5, 30_000).steps;
+            // Only a seed's last phase has this step.
+            for (at, fault) in drawn.into_iter().chain([(30_000, Fault::Smooth)]) {
                 kinds.insert(fault.name());
                 let text = fault.to_step(at);
                 assert_eq!(step(&text), Ok(vec![(at, fault)]), "{text}");
