@@ -94,11 +94,13 @@ fn the_number_of_nodes_is_given_once_and_kept_with_the_data() {
         &["founded with 4", "--data"],
     );
     says(&place, "up --nodes 0", 2, &["1..=9"]);
-    let said = says(&place, "up --no-demo --once", 0, &["4 nodes are ready"]);
-    assert!(!said.contains("isn't used"), "{said}");
 
     let file = place.path("cluster.toml");
     let text = std::fs::read_to_string(&file).expect("the cluster file");
+    std::fs::write(&file, format!("{text}\n[actors]\nbalancing = 0\n")).expect("a stated default");
+    let said = says(&place, "up --no-demo --once", 0, &["4 nodes are ready"]);
+    assert!(!said.contains("isn't used"), "{said}");
+
     std::fs::write(file, text + "\n[actors]\nbalancing = 3\n").expect("an edit");
     let parts = [
         "4 nodes are ready",

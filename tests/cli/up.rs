@@ -431,7 +431,7 @@ fn the_built_in_cluster_file_can_be_printed() {
     let (code, out, error) = gridseal(&["up", "--print-cluster"]);
     assert_eq!(
         (code, out.as_str()),
-        (0, include_str!("../../cluster.toml")),
+        (0, include_str!("../../node/core/server/cluster.toml")),
         "{error}"
     );
 }

@@ -7,7 +7,7 @@ use toml::{Table, Value};
 use super::Failure;
 use super::support::cluster_file;
 use super::support::local_nodes::{at, is_loopback};
-use server::base::config::{Cluster, SHIPPED};
+use server::base::config::{Actors, Cluster, SHIPPED, Tls};
 use server::errln;
 use server::keys::identity;
 
@@ -57,10 +57,13 @@ pub(super) fn with_count(
 /// Warns if `file` is the copy in `data`, and the options of `./cluster.toml` differ from it.
 pub(super) fn warn_of_unused_options(file: Option<&Path>, data: &Path) {
     let (original, copy) = (Path::new(cluster_file::HERE), cluster_file::in_data(data));
+    // The files are parsed, because one may state a default that the other omits.
     let options = |path: &Path| {
-        let mut table: Table = toml::from_str(&std::fs::read_to_string(path).ok()?).ok()?;
-        table.remove("node");
-        Some(table)
+        let text = std::fs::read_to_string(path).ok()?;
+        let mut cluster = Cluster::parse("", &text).ok()?;
+        cluster.nodes.clear();
+        let tls = Tls::parse("", &text).ok()?;
+        Some((cluster, Actors::parse("", &text).ok()?, tls.peers, tls.ca))
     };
     if file == Some(&copy) && original.exists() && options(original) != options(&copy) {
         errln!(
