@@ -14,6 +14,7 @@
 //!
 //! Inline commands such as `gridseal status` are run with `--help` too. Words in capitals are placeholders.
 
+mod cluster_file;
 mod command;
 mod expected;
 mod hosts;
@@ -31,7 +32,10 @@ use serde_json::{Value, json};
 use shell::Shell;
 
 /// The pages whose examples run the simulator.
-const SIMULATOR_PAGES: [&str; 2] = ["docs/faults/getting-started.md", "docs/faults/outages.md"];
+const SIMULATOR_PAGES: [&str; 2] = ["docs/simulator.md", "docs/guides/outages.md"];
+
+/// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
+const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
 
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
@@ -41,85 +45,72 @@ const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 fn external_every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
     let shell = Shell::new(&cluster);
-    for name in [
-        "reference/concepts",
-        "reference/api",
-        "cluster/operating",
-        "faults/outages",
-    ] {
+    for name in ["concepts", "reference/api", "guides/operating", "guides/outages"] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
     }
     archive(&cluster);
-    shell.run(&Page::read("docs/reference/archive.md"));
-    shell.run(&Page::read("docs/faults/programs.md"));
-    // The reference uses the files that the tutorial writes.
-    shell.run(&Page::read("docs/research/getting-started.md"));
-    shell.run(&Page::read("docs/research/studies.md"));
+    shell.run(&Page::read("docs/reference/formats.md"));
+    shell.run(&Page::read("docs/guides/programs.md"));
+    shell.run(&Page::read("docs/study.md"));
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_three_uses_of_the_readme_work_beside_the_demonstration() {
-    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("README.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_cluster_tutorial_ends_with_a_verified_bill() {
-    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/cluster/getting-started.md"));
+fn the_readme_and_the_first_tutorial_end_with_a_verified_bill() {
+    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&first_steps());
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn a_ppa_is_corrected_repriced_reordered_and_ended() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/cluster/ppas.md"));
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/ppas.md"));
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn five_nodes_wait_for_the_fourth_signature() {
-    Shell::new(&Plan::nodes(5).prepare()).run_beside_up(&Page::read("docs/cluster/five-nodes.md"));
+    let (_, steps) = Page::read("docs/start.md").split_at(FIVE_NODES);
+    Shell::new(&Plan::nodes(5).prepare()).run_beside_up(&steps);
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn a_meters_messages_become_a_verified_bill() {
-    let cluster = Plan::nodes(1).start();
-    // The guide continues in the cluster of the tutorial.
-    for page in ["getting-started", "forwarding"] {
-        Shell::new(&cluster).run(&Page::read(&format!("docs/cluster/{page}.md")));
-    }
+    // The guide continues in the cluster that has the README's trade.
+    let (trade, _) = Page::read("README.md").split_at("## Simulate a partition");
+    let guide = trade.followed_by(&Page::read("docs/guides/forwarding.md"));
+    Shell::new(&Plan::nodes(1).start()).run(&guide);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
-    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/faults/getting-started.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/simulator.md"));
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/backup.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn three_parties_get_from_nothing_to_a_verified_bill() {
     // Only its free ports and its folder are used.
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/parties.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/parties.md"));
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
-    let mut guide = hosts::on_one_machine(&Page::read("docs/cluster/sites.md"));
+    let mut guide = hosts::on_one_machine(&Page::read("docs/guides/hosts.md"));
     // The other guide continues with one folder for each party, in which the grid operator has its new host.
     guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
-    let parties = Page::read("docs/cluster/parties.md")
+    let parties = Page::read("docs/guides/parties.md")
         .text
         .replace("nodes [1, 2, 3]", "nodes [1, 2, 4, 5]");
     guide.text += parties
@@ -132,39 +123,43 @@ fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn three_parties_trade_and_verify_their_bills() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/market.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/trading.md"));
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_example_community_gets_from_its_study_to_verified_invoices() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/community/getting-started.md"));
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/invoices.md"));
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_guide_to_lines_shows_what_its_studies_print() {
-    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/research/lines.md"));
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/lines.md"));
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_guide_to_merit_order_shows_what_its_study_delivers() {
-    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/research/merit-order.md"));
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/merit-order.md"));
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn the_readme_and_the_four_tutorials_work_in_a_row_in_one_directory() {
-    let mut joined = Page::read("README.md");
-    joined.name.push_str(" joined with the four tutorials");
-    for section in ["cluster", "faults", "research", "community"] {
-        let tutorial = Page::read(&format!("docs/{section}/getting-started.md"));
-        joined.text.push_str(&tutorial.text);
+fn the_readme_and_the_tutorials_work_in_a_row_in_one_directory() {
+    let mut joined = first_steps();
+    for name in ["concepts", "ppas", "simulator", "study", "guides/invoices"] {
+        joined = joined.followed_by(&Page::read(&format!("docs/{name}.md")));
     }
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&joined);
+}
+
+/// The README, and the steps of the first tutorial that continue in its cluster.
+fn first_steps() -> Page {
+    let (steps, _) = Page::read("docs/start.md").split_at(FIVE_NODES);
+    Page::read("README.md").followed_by(&steps)
 }
 
 /// Has a few epochs with a contract archived.

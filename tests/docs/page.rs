@@ -56,6 +56,28 @@ impl Page {
         pages
     }
 
+    /// The part before a heading, and the part from it on. Both keep their line numbers.
+    pub(crate) fn split_at(&self, heading: &str) -> (Page, Page) {
+        let Some((before, after)) = self.text.split_once(heading) else {
+            panic!("{} has no heading {heading:?}", self.name);
+        };
+        let part = |text| Page {
+            name: self.name.clone(),
+            text,
+        };
+        let blank_lines = "\n".repeat(before.lines().count());
+        (part(before.to_owned()), part(blank_lines + heading + after))
+    }
+
+    /// Both pages as one, so that their examples share a shell.
+    pub(crate) fn followed_by(self, next: &Page) -> Page {
+        let lines = self.text.lines().count();
+        Page {
+            name: format!("{} and (after line {lines}) {}", self.name, next.name),
+            text: self.text + &next.text,
+        }
+    }
+
     pub(crate) fn path(&self) -> PathBuf {
         root().join(&self.name)
     }
