@@ -1,4 +1,4 @@
-//! Scenarios in which a study's community trades under faults, and what the faults cost each member (docs/faults/outages.md).
+//! Scenarios in which a study's community trades under faults, and what the faults cost each member (docs/guides/outages.md).
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`

@@ -1,4 +1,4 @@
-//! `POST /sim/exchange`, through which one program has requests open for several members at once (docs/reference/simulator.md).
+//! `POST /sim/exchange`, through which one program has requests open for several members at once (docs/reference/scenarios.md).
 //!
 //! The program hands over its new requests and waits in a single call, so the simulator still knows when it computes.
 

@@ -1,4 +1,4 @@
-//! `gridseal._native`, the extension module behind the Python package (docs/research/python.md).
+//! `gridseal._native`, the extension module behind the Python package (docs/guides/python.md).
 //!
 //! It only converts: columns cross as buffers of 64-bit numbers, and the package wraps them in data frames.
 //! `gridseal/_native.pyi` has the signatures.

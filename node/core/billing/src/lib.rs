@@ -1,7 +1,7 @@
 //! An energy community's money, as a pure function of its [`Terms`] and the [`Quantities`] that the ledger has sealed.
 //!
 //! A [`Run`] bills each member what is due to date less what was [`Billed`] to date, and gives it an [`Invoice`] with a [`Proof`].
-//! `docs/community/billing.md` has the rules. Studies use the same arithmetic, in [`money`].
+//! `docs/guides/invoices.md` has the rules. Studies use the same arithmetic, in [`money`].
 //!
 //! Energy is in watt-hours and prices are in millionths of the currency per kWh. Amounts are in millionths too, except on invoices,
 //! where they are in its minor unit, such as cents. A positive amount is one that the member pays.

@@ -1,4 +1,4 @@
-//! The client's side of the simulator's protocol for programs (docs/faults/programs.md).
+//! The client's side of the simulator's protocol for programs (docs/guides/programs.md).
 //!
 //! All I/O here blocks, on purpose. The simulator needs one request at a time, and no timeouts in real time. A future that never
 //! yields during a request gives both: its health checks and timers are never polled, and joined requests run in order.

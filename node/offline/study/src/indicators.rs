@@ -1,4 +1,4 @@
-//! Formulas for self-sufficiency, self-consumption and the fairness of savings (docs/research/studies.md, "Results").
+//! Formulas for self-sufficiency, self-consumption and the fairness of savings (docs/reference/study-results.md, "Results").
 
 use crate::Account;
 use crate::details::ratio;

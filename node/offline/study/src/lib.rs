@@ -1,4 +1,4 @@
-//! Studies: what an energy community shares, pays and saves under several ways of trading (docs/research/studies.md).
+//! Studies: what an energy community shares, pays and saves under several ways of trading (docs/study.md).
 //!
 //! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and [`indicators`] compare
 //! the variants, and `output` writes the tables, the report and the manifest. `ledger_setup` and `certify` express the variants in a

@@ -59,7 +59,7 @@ pub(super) struct Layout {
     /// The first day of a profile that has only times, such as 2026-05-12.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
-    /// A TOML file with these options and the role of each column: see docs/research/meter-files.md.
+    /// A TOML file with these options and the role of each column: see docs/reference/meter-files.md.
     #[arg(long, value_name = "FILE")]
     layout: Option<PathBuf>,
     /// Read only by a saved or known layout, or a standard format.

@@ -1,4 +1,4 @@
-//! The laws of a market (docs/faults/guarantees.md), checked on the ledger's results and the clients' history. Nothing here clears
+//! The laws of a market (docs/guarantees.md), checked on the ledger's results and the clients' history. Nothing here clears
 //! a book or backs a fill, so these checks also catch errors that the ledger and the oracle share.
 
 mod books;

@@ -2,7 +2,7 @@
 //!
 //! It shares no code with the ledger. [`entry`] decodes log entries, and [`model`] holds assets, statements and seals. Rules 1 are in
 //! `rules_v1`; sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and [`reading`]; section 8 in [`book`] and [`parties`];
-//! section 7 in [`digest`] and [`proof`]; section 12 in [`market`]. [`comparison`] applies one committed log to both the oracle and a
+//! section 7 in [`digest`] and [`proof`]; section 11 in [`market`]. [`comparison`] applies one committed log to both the oracle and a
 //! ledger, and reports the differences.
 
 pub mod allocation;

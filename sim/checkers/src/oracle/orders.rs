@@ -1,4 +1,4 @@
-//! The data of markets (docs/reference/rules.md, section 12). Energy is in Wh, prices in millionths per kWh, and payments in millionths,
+//! The data of markets (docs/reference/rules.md, section 11). Energy is in Wh, prices in millionths per kWh, and payments in millionths,
 //! positive if the member pays.
 
 use std::collections::BTreeMap;
@@ -106,7 +106,7 @@ pub(super) fn check_lists(
 /// A book's epoch and market.
 pub(crate) type BookId = (u64, String);
 
-/// An action of section 12.
+/// An action of section 11.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MarketAction {
     /// Sets a market's terms, or closes it.

@@ -1,4 +1,4 @@
-//! Bills and their proofs, without any I/O. `docs/cluster/bills.md` describes both.
+//! Bills and their proofs, without any I/O. `docs/guides/bills.md` describes both.
 //!
 //! ```text
 //! journals ─ Draft ─ Proof ─ check ─ Figures ─ Bill ─ text, CSV, HTML, JSON, invoice

@@ -1,4 +1,4 @@
-//! Limits on the size of a file, far above real use. `docs/research/meter-files.md` lists them.
+//! Limits on the size of a file, far above real use. `docs/reference/meter-files.md` lists them.
 
 use crate::base::error::Error;
 

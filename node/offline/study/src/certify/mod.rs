@@ -1,6 +1,6 @@
 //! Plans the certification of a study: what to book in a ledger, what its seals must show, and what to add to the results.
 //!
-//! The caller talks to the cluster (docs/research/studies.md).
+//! The caller talks to the cluster (docs/study.md).
 
 mod group;
 pub(crate) mod layout;

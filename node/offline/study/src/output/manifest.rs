@@ -1,4 +1,4 @@
-//! `manifest.json`: the digests of a study's inputs and results (docs/research/studies.md).
+//! `manifest.json`: the digests of a study's inputs and results (docs/study.md).
 //!
 //! It holds no clock time and no name of a machine, so the same study gives the same bytes.
 

@@ -1,4 +1,4 @@
-//! Steps a replay with the cluster's market, but without a cluster (docs/research/agents.md).
+//! Steps a replay with the cluster's market, but without a cluster (docs/guides/agents.md).
 //!
 //! The batteries, the auction and the bills are those that a simulated run uses. Only the backing of fills is restated here, for the
 //! replay's flat layout, in which no asset above a member has a contract.

@@ -1,4 +1,4 @@
-//! What a market is worth to a community, compared with the same period without one (docs/reference/agents.md).
+//! What a market is worth to a community, compared with the same period without one (docs/guides/agents.md).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Compares a variant's bills with the Shapley values, and with what coalitions would pay alone (docs/research/markets.md).
+//! Compares a variant's bills with the Shapley values, and with what coalitions would pay alone (docs/guides/markets.md).
 
 use market::fairness::{Analysis, Assessment, Error, Game, Prices};
 

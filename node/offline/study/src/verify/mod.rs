@@ -1,4 +1,4 @@
-//! Checks a folder of results against its manifest and its seals (docs/research/studies.md).
+//! Checks a folder of results against its manifest and its seals (docs/study.md).
 //!
 //! The caller checks the seals' signatures. Every error is a sentence that says what is wrong.
 

@@ -1,4 +1,4 @@
-//! Markets (docs/reference/rules.md, section 12): terms, members and orders. `clearing` has the auction, and `backing` the deliveries.
+//! Markets (docs/reference/rules.md, section 11): terms, members and orders. `clearing` has the auction, and `backing` the deliveries.
 //! [`results`] records what the ledger under test did, for [`crate::market`].
 
 mod backing;

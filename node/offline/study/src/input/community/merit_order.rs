@@ -1,4 +1,4 @@
-//! The order in which agreements are served (docs/research/merit-order.md).
+//! The order in which agreements are served (docs/guides/merit-order.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The stage of the double auction (docs/research/markets.md), or of a table of trades in its place (docs/research/markets.md).
+//! The stage of the double auction (docs/guides/markets.md), or of a table of trades in its place (docs/guides/markets.md).
 //!
 //! [`Auction::clear`] runs before sharing and [`Auction::deliver`] after it, so that sharing sees only what the auction leaves to it
 //! and never a fill that the meter doesn't back. Energy is signed: a need or a purchase is positive.

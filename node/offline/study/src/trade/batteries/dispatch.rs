@@ -1,4 +1,4 @@
-//! Operates all batteries within the limits of any lines, one step after another (docs/reference/study-lines.md).
+//! Operates all batteries within the limits of any lines, one step after another (docs/guides/lines.md).
 //!
 //! Studies, backtests, environments and scenarios all take their steps through [`Plan::dispatch`].
 

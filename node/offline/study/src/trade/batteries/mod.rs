@@ -1,4 +1,4 @@
-//! The stage after metering: batteries and cars change their owners' need and surplus (docs/research/batteries.md).
+//! The stage after metering: batteries and cars change their owners' need and surplus (docs/reference/community-file.md).
 //!
 //! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in parallel. With lines,
 //! `dispatch` then goes through the whole period once, and the plan also has what they cut.

@@ -1,4 +1,4 @@
-//! Keeps one step within the limits of a tree of lines (docs/reference/study-lines.md). [`Solver::step`] is a pure function.
+//! Keeps one step within the limits of a tree of lines (docs/guides/lines.md). [`Solver::step`] is a pure function.
 //!
 //! The six stages in which members give way lie on one axis, from curtailing everything to serving nothing, and what the members
 //! wish for is in the middle. A point on it is a [`Level`]. A line's flow falls as the level rises, and is linear between the levels
