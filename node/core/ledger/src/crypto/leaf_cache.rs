@@ -1,9 +1,13 @@
 //! A cache of the Merkle leaf hashes of an epoch's statements. Each statement is in two journals, so sealing a whole epoch
 //! would otherwise hash it twice.
 
+use crate::base::canonical::Encoder;
 use crate::base::radix_map::RadixMap;
-use crate::crypto::digest::Digest;
+use crate::crypto::digest::{Digest, digest_each};
 use crate::crypto::merkle;
+
+/// The number of statements that are hashed as one batch.
+const BATCH: usize = 1024;
 
 /// Hashes by statement number. The default caches nothing.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +27,24 @@ impl LeafHashCache {
     pub fn insert(&mut self, number: u32, hash: Digest) {
         if let Some(kept) = &mut self.0 {
             *kept.entry(number) = hash;
+        }
+    }
+
+    /// Hashes those of these statements that the cache lacks, in batches. A disabled cache does nothing.
+    pub(crate) fn fill(
+        &mut self,
+        numbers: impl Iterator<Item = u32>,
+        write_preimage: impl Fn(&u32, &mut Encoder),
+    ) {
+        let Some(kept) = &mut self.0 else { return };
+        let mut missing: Vec<u32> = numbers.filter(|number| !kept.contains(*number)).collect();
+        missing.sort_unstable();
+        missing.dedup();
+        for numbers in missing.chunks(BATCH) {
+            let hashes = merkle::leaf_hashes(&digest_each(numbers, &write_preimage));
+            for (number, hash) in numbers.iter().zip(hashes) {
+                *kept.entry(*number) = hash;
+            }
         }
     }
 

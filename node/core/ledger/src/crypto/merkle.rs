@@ -35,17 +35,22 @@ pub fn leaf_hashes(data: &[Digest]) -> Vec<Digest> {
     })
 }
 
+/// The [`node`] hash of each pair.
+fn node_hashes(pairs: &[[Digest; 2]]) -> Vec<Digest> {
+    digest_each(pairs, |[left, right], out| {
+        out.byte(1);
+        out.raw(&left.0);
+        out.raw(&right.0);
+    })
+}
+
 /// The Merkle root of a list. The root of an empty list is the hash of the empty string.
 pub fn root(leaves: &[Digest]) -> Digest {
     // The wide levels are hashed as batches. A node without a sibling moves up unchanged.
     let mut level = leaf_hashes(leaves);
     while level.len() >= LANES {
         let (pairs, single) = level.as_chunks::<2>();
-        let mut parents = digest_each(pairs, |[left, right], out| {
-            out.byte(1);
-            out.raw(&left.0);
-            out.raw(&right.0);
-        });
+        let mut parents = node_hashes(pairs);
         parents.extend(single);
         level = parents;
     }
@@ -125,6 +130,84 @@ impl Canonical for Frontier {
             Err(DecodeError::Invalid { what: "frontier" })
         }
     }
+}
+
+/// The most leaves that a [`Forest`] holds. Any more are appended one by one, which takes no memory.
+const FOREST_LEAVES: usize = 1 << 17;
+
+/// Appends leaves to many trees together, so that each level of all trees is hashed as one batch.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Forest {
+    /// Each tree's frontier before and after. The latter has only its length until [`Forest::finish`].
+    trees: Vec<(Frontier, Frontier)>,
+    /// The new leaf hashes, tree by tree.
+    leaves: Vec<Digest>,
+}
+
+impl Forest {
+    /// Adds a tree and the leaf hashes to append to it.
+    pub fn add(&mut self, mut old: Frontier, mut leaves: impl ExactSizeIterator<Item = Digest>) {
+        let new = Frontier {
+            len: old.len + leaves.len() as u64,
+            peaks: SmallVec::new(),
+        };
+        let excess = leaves.len().saturating_sub(FOREST_LEAVES - self.leaves.len());
+        leaves.by_ref().take(excess).for_each(|hash| old.push_leaf(hash));
+        self.leaves.extend(leaves);
+        self.trees.push((old, new));
+    }
+
+    /// Each tree's new frontier and root, in the order in which they were added.
+    pub fn finish(self) -> impl Iterator<Item = (Frontier, Digest)> {
+        let frontiers = self.grow();
+        let roots = roots(&frontiers);
+        frontiers.into_iter().zip(roots)
+    }
+
+    fn grow(self) -> Vec<Frontier> {
+        let (mut trees, mut level) = (self.trees, self.leaves);
+        let longest = trees.iter().map(|(_, new)| new.len).max().unwrap_or(0);
+        let mut children = Vec::with_capacity(level.len() + trees.len());
+        for height in 0..u64::BITS - longest.leading_zeros() {
+            let mut nodes = level.into_iter();
+            for (old, new) in &mut trees {
+                // A tree has `len >> height` complete nodes at this height. If that is odd, the last is a peak.
+                let (before, after) = (old.len >> height, new.len >> height);
+                if before % 2 == 1 {
+                    children.extend(old.peaks.pop());
+                }
+                children.extend(nodes.by_ref().take((after - before) as usize));
+                if after % 2 == 1 {
+                    new.peaks.extend(children.pop());
+                }
+            }
+            level = node_hashes(children.as_chunks().0);
+            children.clear();
+        }
+        let largest_first = |(_, mut new): (Frontier, Frontier)| {
+            new.peaks.reverse();
+            new.shrink();
+            new
+        };
+        trees.into_iter().map(largest_first).collect()
+    }
+}
+
+/// The [`Frontier::root`] of each frontier. Each round folds one more peak of every tree into its root.
+fn roots(frontiers: &[Frontier]) -> Vec<Digest> {
+    let peak = |tree: &Frontier, round: usize| tree.peaks.iter().nth_back(round).copied();
+    let smallest = |tree: &Frontier| peak(tree, 0).unwrap_or_else(|| tree.root());
+    let mut roots: Vec<Digest> = frontiers.iter().map(smallest).collect();
+    for round in 1..frontiers.iter().map(|tree| tree.peaks.len()).max().unwrap_or(0) {
+        let (pairs, unfinished): (Vec<[Digest; 2]>, Vec<&mut Digest>) = (frontiers.iter().zip(&mut roots))
+            .filter_map(|(tree, root)| Some(([peak(tree, round)?, *root], root)))
+            .unzip();
+        for (root, hash) in unfinished.into_iter().zip(node_hashes(&pairs)) {
+            *root = hash;
+        }
+    }
+    roots
 }
 
 /// An inclusion proof: the path from a leaf to the root.
@@ -214,6 +297,29 @@ mod tests {
         let hash = |parts: &[&[u8]]| Digest(Sha256::digest(parts.concat()));
         assert_eq!(leaf(&left), hash(&[&[0], &left.0]));
         assert_eq!(node(&left, &right), hash(&[&[1], &left.0, &right.0]));
+    }
+
+    #[test]
+    fn trees_that_grow_together_equal_those_that_grow_leaf_by_leaf() {
+        let small = (0..20).flat_map(|old| (0..20).map(move |more| (old, more)));
+        // The second of these overfills the forest, so the third gets no room at all.
+        let sizes = small.chain([(1023, 1), (5, FOREST_LEAVES), (3, 9)]);
+        let mut hashes = (0_u32..).map(|number| Digest(Sha256::digest(number.to_be_bytes())));
+        let (mut forest, mut expected) = (Forest::default(), Vec::new());
+        for (old, more) in sizes {
+            let mut frontier = Frontier::default();
+            hashes
+                .by_ref()
+                .take(old)
+                .for_each(|hash| frontier.push_leaf(hash));
+            let leaves: Vec<Digest> = hashes.by_ref().take(more).collect();
+            forest.add(frontier.clone(), leaves.iter().copied());
+            leaves.into_iter().for_each(|hash| frontier.push_leaf(hash));
+            expected.push((frontier.clone(), frontier.root()));
+        }
+        assert_eq!(forest.leaves.len(), FOREST_LEAVES);
+        assert_eq!(Vec::from_iter(forest.finish()), expected);
+        assert_eq!(Forest::default().finish().count(), 0);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::crypto::leaf_cache::LeafHashCache;
-use crate::crypto::merkle::Frontier;
+use crate::crypto::merkle::{Forest, Frontier};
 use crate::market::ClearingRecord;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::model::balance::Balance;
@@ -70,6 +70,10 @@ pub(crate) struct Tally {
 
 /// The statements of a long journal that are hashed per append. Short journals are hashed when sealed.
 const HASHED_AT_ONCE: usize = 3;
+/// Up to this many statements per asset are hashed in batches, while their epoch is prepared or sealed.
+pub(crate) const HASHED_PER_ASSET: usize = 4;
+/// A journal of this length is hashed as it grows even in such an epoch, so that sealing it alone stays quick.
+const VERY_LONG: usize = 1024;
 
 /// The sealed part of a journal.
 #[derive(Clone, Debug)]
@@ -130,15 +134,15 @@ impl<'a> JournalRef<'a> {
             .unwrap_or_default()
     }
 
-    /// The Merkle frontier over the whole journal. `leaf` returns a statement's leaf hash.
-    pub(crate) fn whole_frontier(self, leaf: impl FnMut(u32) -> Digest) -> Frontier {
+    /// The Merkle frontier over the statements that are hashed already, and the numbers of the others.
+    fn split_hashed(self) -> (Frontier, &'a [u32]) {
         let ahead = self.tally().map(|tally| &tally.ahead);
-        let mut frontier = match ahead.filter(|ahead| ahead.len() > self.watermark() as u64) {
+        let frontier = match ahead.filter(|ahead| ahead.len() > self.watermark() as u64) {
             Some(ahead) => ahead.clone(),
             None => self.frontier(),
         };
-        extend(&mut frontier, self.entries(), leaf);
-        frontier
+        let rest = unhashed(&frontier, self.entries());
+        (frontier, rest)
     }
 
     /// The numbers of the statements past the watermark.
@@ -172,12 +176,14 @@ impl Journal {
         );
     }
 
-    /// Hashes a limited number of a long journal's unhashed statements, to spread the cost of sealing.
-    fn hash_ahead(&mut self, leaf: impl FnMut(u32) -> Digest) {
-        if let Some((numbers, tally)) = self.entries.tally_mut() {
-            let done = usize::try_from(tally.ahead.len()).unwrap_or(usize::MAX);
-            let bite = numbers.len().min(done.saturating_add(HASHED_AT_ONCE));
-            extend(&mut tally.ahead, &numbers[..bite], leaf);
+    /// Hashes a few more statements if the journal has at least `shortest`, to spread the cost of sealing.
+    fn hash_ahead(&mut self, shortest: usize, mut leaf: impl FnMut(u32) -> Digest) {
+        if let Some((numbers, tally)) = self.entries.tally_mut()
+            && numbers.len() >= shortest
+        {
+            for number in unhashed(&tally.ahead, numbers).iter().take(HASHED_AT_ONCE) {
+                tally.ahead.push_leaf(leaf(*number));
+            }
         }
     }
 
@@ -202,12 +208,10 @@ impl Journal {
     }
 }
 
-/// Extends a frontier that covers a prefix of these statements to cover all of them.
-fn extend(frontier: &mut Frontier, numbers: &[u32], mut leaf: impl FnMut(u32) -> Digest) {
+/// Those of a journal's statements that follow the prefix which the frontier covers.
+fn unhashed<'a>(frontier: &Frontier, numbers: &'a [u32]) -> &'a [u32] {
     let done = usize::try_from(frontier.len()).unwrap_or(usize::MAX);
-    for number in numbers.get(done..).unwrap_or_default() {
-        frontier.push_leaf(leaf(*number));
-    }
+    numbers.get(done..).unwrap_or_default()
 }
 
 /// Everything booked in one epoch.
@@ -271,18 +275,20 @@ impl Book {
             true => *made.get_or_insert_with(|| hash(number)),
             false => hash(number),
         };
+        let is_batched = statements.len() <= self.open.len() * HASHED_PER_ASSET;
+        let shortest = if is_batched { VERY_LONG } else { LONG };
         // Skip the root, whose long journals are never sealed and so need no hashes.
         for side in [stored.from, stored.to]
             .into_iter()
             .filter(|side| *side != ROOT_HANDLE)
         {
             if let Some(journal) = self.journals.full_mut(side) {
-                journal.hash_ahead(&mut leaf);
+                journal.hash_ahead(shortest, &mut leaf);
             }
         }
     }
 
-    /// Like `push`, without hashing, because restored statements are mostly sealed. Returns the statement's number.
+    /// Like `push`, without hashing, for statements that are sealed or about to be. Returns the statement's number.
     pub(crate) fn put(&mut self, stored: Stored) -> u32 {
         let number = self.statements.push(&stored);
         for asset in [stored.from, stored.to] {
@@ -317,11 +323,38 @@ impl Book {
             contracts,
             labels: self.labels.all(),
         };
-        let leaf = |number| leaves.of(number, || symbols.digest(epoch, &self.statements.get(number)));
+        let (mut frontier, rest) = self.split_hashed(asset);
+        for &number in rest {
+            frontier.push_leaf(leaves.of(number, || symbols.digest(epoch, &self.statements.get(number))));
+        }
+        frontier
+    }
+
+    /// The Merkle trees over the whole journals of these assets.
+    pub(crate) fn forest(
+        &self,
+        epoch: Epoch,
+        assets: impl Iterator<Item = Handle>,
+        symbols: SymbolTable<'_>,
+        leaves: &mut LeafHashCache,
+    ) -> Forest {
+        let journals = Vec::from_iter(assets.map(|asset| self.split_hashed(asset)));
+        let needed = journals.iter().flat_map(|(_, rest)| rest.iter().copied());
+        leaves.fill(needed, |number, out| {
+            symbols.write_preimage(epoch, &self.statements.get(*number), out);
+        });
+        let mut leaf =
+            |number: u32| leaves.of(number, || symbols.digest(epoch, &self.statements.get(number)));
+        let mut forest = Forest::default();
+        for (frontier, rest) in journals {
+            forest.add(frontier, rest.iter().copied().map(&mut leaf));
+        }
+        forest
+    }
+
+    fn split_hashed(&self, asset: Handle) -> (Frontier, &[u32]) {
         let journal = self.journals.get(asset);
-        journal
-            .map(|journal| journal.whole_frontier(leaf))
-            .unwrap_or_default()
+        journal.map(JournalRef::split_hashed).unwrap_or_default()
     }
 
     /// The balance of the sealed part of a journal of this book.

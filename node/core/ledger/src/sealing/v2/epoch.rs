@@ -33,16 +33,17 @@ impl Ledger {
         let unsettled = self.allocations.unsettled(epoch, &allocation);
         self.book_trades(work, &allocation, epoch, scope, unsettled.as_ref());
         let mut due = self.due(&allocation, epoch, scope, unsettled);
-        let mut seals = Vec::new();
+        let (mut seals, mut pending) = (Vec::new(), Vec::new());
         loop {
             let (mut held, mut again) = (Vec::new(), BTreeSet::new());
             let before = seals.len();
             let members = self.with_upstreams(due, epoch, scope);
             work.make_room(members.len());
+            seals.reserve(members.len());
             // Trades are booked already, so no asset has to wait for its contract partners.
             let mut queue = Queue::new(self, epoch, &members, |_| std::iter::empty());
             while let Some((rank, asset)) = queue.next() {
-                match self.close_due(work, asset, epoch) {
+                match self.close_due(work, &mut pending, asset, epoch) {
                     Ok(Some(seal)) => seals.push(seal),
                     Ok(None) => {}
                     Err(refusal) => {
@@ -55,6 +56,7 @@ impl Ledger {
                 }
                 queue.done(rank);
             }
+            self.finish_seals(work, &mut pending, epoch);
             if seals.len() == before {
                 if held.is_empty() && scope.is_none() {
                     self.allocations.settle(epoch, &allocation);

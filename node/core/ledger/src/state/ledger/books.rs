@@ -2,7 +2,7 @@
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
-use crate::crypto::merkle::{self, Frontier};
+use crate::crypto::merkle::Frontier;
 use crate::log::event::Event;
 use crate::market::ClearingRecord;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
@@ -72,22 +72,6 @@ impl Ledger {
         self.append(epoch, stored);
     }
 
-    /// Like [`Ledger::append`], and returns the statement with its names. While an epoch is being sealed, it is hashed from those.
-    pub(crate) fn append_expanded(&mut self, epoch: Epoch, stored: Stored) -> Statement {
-        // Only a metered statement needs its book, for the label.
-        if !self.leaves.is_enabled() || matches!(stored.tag, Tag::Metered { .. }) {
-            return self.append(epoch, stored).statement(epoch, &stored);
-        }
-        let symbols = SymbolTable {
-            assets: self.assets.records(),
-            contracts: self.contracts.records(),
-            labels: &[],
-        };
-        let statement = symbols.statement(epoch, &stored);
-        self.append_hashed(epoch, stored, merkle::leaf(&statement.digest()));
-        statement
-    }
-
     /// Appends a statement to its epoch's book and both journals. It is late for a side that is sealed. Returns the symbol table
     /// that resolves its numbers.
     pub(crate) fn append(&mut self, epoch: Epoch, stored: Stored) -> SymbolTable<'_> {
@@ -102,7 +86,12 @@ impl Ledger {
         self.assets.booked(stored.to, stored.id.index);
         let book = Arc::make_mut(self.epochs.entry(epoch));
         let (assets, contracts) = (self.assets.records(), self.contracts.records());
-        book.push(epoch, stored, assets, contracts, &mut self.leaves);
+        if self.leaves.is_enabled() {
+            // The whole epoch is being sealed, which hashes each journal in its turn.
+            book.put(stored);
+        } else {
+            book.push(epoch, stored, assets, contracts, &mut self.leaves);
+        }
         SymbolTable {
             assets,
             contracts,

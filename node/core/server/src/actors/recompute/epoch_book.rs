@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::base::multimap::{List, MultiMap};
 use ledger::base::small_list::SmallList;
-use ledger::crypto::merkle::{self, Frontier};
+use ledger::crypto::merkle::{self, Forest, Frontier};
 use ledger::model::balance::Balance;
 use ledger::model::statement::Label;
 use ledger::{Digest, Epoch, PublicKey, Statement};
@@ -74,16 +74,13 @@ impl OpenPart {
         &self.0.as_slice()[self.0.tally().map_or(0, |tally| tally.hashed)..]
     }
 
-    /// Extends the frontier of the sealed part by these statements.
-    pub(crate) fn extend(&self, sealed: Frontier, mut leaf: impl FnMut(u32) -> Digest) -> Frontier {
-        let mut frontier = match self.0.tally().filter(|tally| tally.hashed > 0) {
+    /// Adds the journal's tree to a forest: the frontier of the sealed part, extended by these statements.
+    pub(crate) fn add_to(&self, forest: &mut Forest, sealed: Frontier, leaf: impl FnMut(u32) -> Digest) {
+        let frontier = match self.0.tally().filter(|tally| tally.hashed > 0) {
             Some(tally) => tally.ahead.clone(),
             None => sealed,
         };
-        for number in self.unhashed() {
-            frontier.push_leaf(leaf(*number));
-        }
-        frontier
+        forest.add(frontier, self.unhashed().iter().copied().map(leaf));
     }
 }
 
@@ -373,8 +370,15 @@ mod tests {
             if index < 40 || index % 100 == 0 {
                 let (part, _) = book.clone().seal(meter, SealedPart::default(), Rules::Two);
                 let digest = |number| book.statements.digest(number, one.epoch, names.all());
-                let frontier = part.extend(sealed.clone(), |number| merkle::leaf(&digest(number)));
-                assert_eq!(frontier, whole, "at {index}");
+                let mut forest = Forest::default();
+                part.add_to(&mut forest, sealed.clone(), |number| {
+                    merkle::leaf(&digest(number))
+                });
+                assert_eq!(
+                    forest.finish().next(),
+                    Some((whole.clone(), whole.root())),
+                    "at {index}"
+                );
                 assert_eq!(book.open(meter).total_in().energy, open, "at {index}");
             }
             if [0, 14, 1300].contains(&index) {

@@ -11,7 +11,7 @@ use ledger::base::canonical::Encoder;
 use ledger::base::chunks::Chunks;
 use ledger::base::epoch_map::EpochMap;
 use ledger::crypto::digest::digest_each;
-use ledger::crypto::merkle;
+use ledger::crypto::merkle::{self, Forest};
 use ledger::log::event::Sealed;
 use ledger::model::seal::Seal;
 use ledger::{AssetId, Digest, Epoch};
@@ -82,13 +82,17 @@ fn hash_jobs(
     leaves.fill(needed.copied(), |number, out| {
         statements.write_preimage(*number, epoch, names, out)
     });
-    for (Job { seal, open, .. }, Hashes { digest, frontier }) in &mut jobs {
-        *frontier = open.extend(std::mem::take(frontier), |number| {
-            let cached = leaves.cell(number).and_then(OnceLock::get).copied();
-            cached.unwrap_or_else(|| merkle::leaf(&statements.digest(number, epoch, names)))
-        });
-        frontier.shrink();
-        (seal.watermark, seal.previous, seal.root) = (frontier.len(), *digest, frontier.root());
+    let mut forest = Forest::default();
+    for (job, before) in &mut jobs {
+        job.open
+            .add_to(&mut forest, std::mem::take(&mut before.frontier), |number| {
+                let cached = leaves.cell(number).and_then(OnceLock::get).copied();
+                cached.unwrap_or_else(|| merkle::leaf(&statements.digest(number, epoch, names)))
+            });
+    }
+    for ((Job { seal, .. }, hashes), (frontier, root)) in jobs.iter_mut().zip(forest.finish()) {
+        (seal.watermark, seal.previous, seal.root) = (frontier.len(), hashes.digest, root);
+        hashes.frontier = frontier;
     }
     let digests = digest_each(&jobs, |(job, _), out| job.seal.write_preimage(out));
     // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry ends.
