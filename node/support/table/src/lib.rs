@@ -12,8 +12,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parquet::basic::Compression;
 use parquet::column::reader::get_typed_column_reader;
+use parquet::column::writer::ColumnWriterImpl;
 use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int32Type, Int64Type};
-use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesBuilder};
+use parquet::file::properties::{
+    DEFAULT_WRITE_BATCH_SIZE, EnabledStatistics, WriterProperties, WriterPropertiesBuilder,
+};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
@@ -25,6 +28,11 @@ use file::key_values;
 
 /// Text or bytes, reference-counted.
 pub type Text = ByteArray;
+
+/// The number of a column's values that are encoded at a time, so that they stay in the processor's cache. The library would cut a
+/// whole column at the same places, and write the same bytes.
+#[doc(hidden)]
+pub const BATCH: usize = DEFAULT_WRITE_BATCH_SIZE;
 
 /// A schema and the settings for writing it, which many tables can share.
 pub struct Layout {
@@ -120,57 +128,93 @@ pub struct Group<'a, W: Write> {
 }
 
 impl<W: Write + Send> Group<'_, W> {
-    fn column<T: DataType>(&mut self, values: &[T::T], present: Option<&[i16]>) -> io::Result<()> {
+    /// Writes the next column.
+    fn column<T: DataType>(
+        &mut self,
+        write: impl FnOnce(&mut ColumnWriterImpl<'_, T>) -> io::Result<()>,
+    ) -> io::Result<()> {
         let column = self.group.next_column().map_err(io::Error::other)?;
         let mut column = column.ok_or_else(|| io::Error::other("more columns than the schema has"))?;
-        let typed = column.typed::<T>();
-        typed
-            .write_batch(values, present, None)
-            .map_err(io::Error::other)?;
+        write(column.typed::<T>())?;
         column.close().map_err(io::Error::other)
+    }
+
+    fn required<T: DataType>(&mut self, values: impl Iterator<Item = T::T>) -> io::Result<()> {
+        self.column::<T>(|column| {
+            for batch in batches(values, BATCH) {
+                column.write_batch(&batch, None, None)?;
+            }
+            Ok(())
+        })
+    }
+
+    fn optional<T: DataType>(&mut self, values: impl Iterator<Item = Option<T::T>>) -> io::Result<()> {
+        self.column::<T>(|column| {
+            let mut values = values.peekable();
+            while values.peek().is_some() {
+                let (batch, present) = split(values.by_ref().take(BATCH));
+                column.write_batch(&batch, Some(&present), None)?;
+            }
+            Ok(())
+        })
     }
 
     /// A column of 64-bit integers.
     pub fn longs(&mut self, values: impl Iterator<Item = i64>) -> io::Result<()> {
-        self.column::<Int64Type>(&values.collect::<Vec<_>>(), None)
+        self.required::<Int64Type>(values)
     }
 
     /// A column of unsigned 32-bit integers.
     pub fn numbers(&mut self, values: impl Iterator<Item = u32>) -> io::Result<()> {
         // The format keeps unsigned numbers in the bits of signed ones.
-        let values: Vec<i32> = values.map(u32::cast_signed).collect();
-        self.column::<Int32Type>(&values, None)
+        self.required::<Int32Type>(values.map(u32::cast_signed))
     }
 
     /// A column of texts or bytes.
     pub fn texts(&mut self, values: impl Iterator<Item = Text>) -> io::Result<()> {
-        self.column::<ByteArrayType>(&values.collect::<Vec<_>>(), None)
+        self.required::<ByteArrayType>(values)
     }
 
-    /// Like [`Self::texts`] for borrowed values, which are copied into one buffer instead of one allocation each.
+    /// Like [`Self::texts`] for borrowed values, which are copied into shared buffers instead of one allocation each.
     pub fn borrowed<'a>(&mut self, values: impl Iterator<Item = &'a [u8]>) -> io::Result<()> {
-        let values: Vec<&[u8]> = values.collect();
-        let mut rest = Bytes::from(values.concat());
-        self.texts(values.iter().map(|value| Text::from(rest.split_to(value.len()))))
+        self.column::<ByteArrayType>(|column| {
+            for batch in batches(values, BATCH) {
+                column.write_batch(&shared_texts(&batch), None, None)?;
+            }
+            Ok(())
+        })
     }
 
     /// A column in which texts may be missing.
     pub fn optional_texts(&mut self, values: impl Iterator<Item = Option<Text>>) -> io::Result<()> {
-        let (values, present) = split(values);
-        self.column::<ByteArrayType>(&values, Some(&present))
+        self.optional::<ByteArrayType>(values)
     }
 
     /// A column in which numbers may be missing.
     pub fn optional_longs(&mut self, values: impl Iterator<Item = Option<i64>>) -> io::Result<()> {
-        let (values, present) = split(values);
-        self.column::<Int64Type>(&values, Some(&present))
+        self.optional::<Int64Type>(values)
     }
 
     /// A column in which floats may be missing.
     pub fn optional_doubles(&mut self, values: impl Iterator<Item = Option<f64>>) -> io::Result<()> {
-        let (values, present) = split(values);
-        self.column::<DoubleType>(&values, Some(&present))
+        self.optional::<DoubleType>(values)
     }
+}
+
+/// Cuts values into lists of `size`, of which only the last may be shorter.
+#[doc(hidden)]
+pub fn batches<T>(mut values: impl Iterator<Item = T>, size: usize) -> impl Iterator<Item = Vec<T>> {
+    std::iter::from_fn(move || {
+        Some(Vec::from_iter(values.by_ref().take(size))).filter(|batch| !batch.is_empty())
+    })
+}
+
+/// Copies values into one buffer, which their texts share.
+#[doc(hidden)]
+pub fn shared_texts(values: &[&[u8]]) -> Vec<Text> {
+    let mut rest = Bytes::from(values.concat());
+    let text = |value: &&[u8]| Text::from(rest.split_to(value.len()));
+    values.iter().map(text).collect()
 }
 
 fn split<T>(values: impl Iterator<Item = Option<T>>) -> (Vec<T>, Vec<i16>) {
@@ -306,6 +350,40 @@ impl Table {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn columns_written_in_batches_have_the_bytes_of_those_written_at_once() {
+        let schema =
+            "message table { required binary plain; required binary repeated; optional binary sparse; }";
+        let layout = Layout::lean(schema, &["repeated"], &[], "plain").expect("a schema");
+        // The longest columns fill several pages, and overflow the dictionary.
+        for rows in [0, 1, BATCH, 5 * BATCH + 1] {
+            let text = |row: usize| Text::from(row.to_string().repeat(row % 300).into_bytes());
+            let texts: Vec<Text> = (0..rows).map(text).collect();
+            let sparse = || (0..rows).map(|row| (row % 3 > 0).then(|| text(row)));
+            let file = |fill: &dyn Fn(&mut Group<'_, Vec<u8>>) -> io::Result<()>| {
+                let mut writer = Writer::with(&layout, Vec::new(), Vec::new()).expect("in memory");
+                writer.group(fill).expect("in memory");
+                writer.finish().expect("in memory")
+            };
+            let batched = file(&|group| {
+                group.borrowed(texts.iter().map(Text::data))?;
+                group.texts(texts.iter().cloned())?;
+                group.optional_texts(sparse())
+            });
+            let at_once = file(&|group| {
+                let (some, present) = split(sparse());
+                for (values, present) in [(&texts, None), (&texts, None), (&some, Some(&present[..]))] {
+                    group.column::<ByteArrayType>(|column| {
+                        column.write_batch(values, present, None)?;
+                        Ok(())
+                    })?;
+                }
+                Ok(())
+            });
+            assert!(batched == at_once, "{rows} rows");
+        }
+    }
 
     #[test]
     fn what_is_missing_is_missing_in_every_group_of_rows() {

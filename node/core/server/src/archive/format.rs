@@ -26,12 +26,12 @@ use std::io;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use gridseal_table::{File, Layout, Table, Text, Writer};
+use gridseal_table::{BATCH, File, Layout, Table, Text, Writer, batches, shared_texts};
 use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
-use ledger::model::statement::{KindName, MeterSide};
+use ledger::model::statement::MeterSide;
 use ledger::state::archive::{ArchivedEpoch, Extent, Row, SealRow};
 use ledger::state::journal::SealRecord;
 use ledger::state::snapshot::Bounds;
@@ -197,13 +197,17 @@ impl Names {
 
     /// Resolves the numbers, locking the ledger only briefly each time.
     pub(super) fn learn(&mut self, ledger: &RwLock<Ledger>) {
-        self.assets.learn(ledger, |ledger, number| {
-            let id = ledger.asset_numbered(number);
-            Text::from(id.map_or("", |id| id.as_str()))
+        self.assets.learn(ledger, |ledger, numbers| {
+            let ids = numbers.iter().map(|number| ledger.asset_numbered(*number));
+            shared_texts(&Vec::from_iter(
+                ids.map(|id| id.map_or("", |id| id.as_str()).as_bytes()),
+            ))
         });
-        self.contracts.learn(ledger, |ledger, number| {
-            let terms = ledger.terms_numbered(number)?;
-            Some((Text::from(terms.id.as_str()), terms.clone()))
+        self.contracts.learn(ledger, |ledger, numbers| {
+            let terms = || numbers.iter().map(|number| ledger.terms_numbered(*number));
+            let ids = terms().map(|terms| terms.map_or("", |terms| terms.id.as_str()).as_bytes());
+            let named = shared_texts(&Vec::from_iter(ids)).into_iter().zip(terms());
+            named.map(|(id, terms)| Some((id, terms?.clone()))).collect()
         });
     }
 
@@ -247,11 +251,10 @@ impl<T> NumberTable<T> {
         }
     }
 
-    fn learn(&mut self, ledger: &RwLock<Ledger>, meaning: impl Fn(&Ledger, u32) -> T) {
+    fn learn(&mut self, ledger: &RwLock<Ledger>, meanings: impl Fn(&Ledger, &[u32]) -> Vec<T>) {
+        self.meanings.reserve_exact(self.numbers.len());
         for numbers in self.numbers.chunks(NAMED) {
-            let ledger = ledger.read();
-            let meanings = numbers.iter().map(|number| meaning(&ledger, *number));
-            self.meanings.extend(meanings);
+            self.meanings.extend(meanings(&ledger.read(), numbers));
         }
     }
 
@@ -270,14 +273,10 @@ fn statements(
     names: &Names,
 ) -> io::Result<File> {
     let epoch = epoch_number(archived.epoch());
-    // The kinds' names, indexed by the enum's discriminant.
-    let kinds: Vec<Text> = KindName::ALL
-        .iter()
-        .map(|kind| Text::from(kind.as_str()))
-        .collect();
+    let kind = |row: &Row| Text::from(Bytes::from_static(row.kind_name().as_str().as_bytes()));
     let out = Vec::with_capacity(capacities(archived)[0]);
     let mut writer = Writer::with(layout, notes("statements", cluster, archived.epoch()), out)?;
-    for rows in row_groups(archived.rows().skip(skipped)) {
+    for rows in batches(archived.rows().skip(skipped), GROUP) {
         let signed = || rows.iter().map(|row| row.signed());
         writer.group(|group| {
             group.longs(rows.iter().map(|row| row.index.cast_signed()))?;
@@ -287,7 +286,7 @@ fn statements(
             group.longs(rows.iter().map(|_| epoch))?;
             group.longs(signed().map(|row| row.energy))?;
             group.longs(signed().map(|row| row.co2eq))?;
-            group.texts(rows.iter().map(|row| kinds[row.kind_name() as usize].clone()))?;
+            group.texts(rows.iter().map(kind))?;
             let mut labels = BTreeMap::new();
             group.optional_texts(rows.iter().map(|row| {
                 let label = archived.label(row)?;
@@ -330,9 +329,11 @@ fn seals(
     notes.push(("rest", BASE64_STANDARD.encode(archived.rest())));
     let out = Vec::with_capacity(capacities(archived)[1]);
     let mut writer = Writer::with(layout, notes, out)?;
-    for rows in row_groups(archived.seals().filter(|row| Some(row.record.index) > block)) {
-        let seals = || rows.iter().map(|row| &*row.record.seal);
-        let records = || rows.iter().map(|row| &row.record);
+    let newer = (archived.borrowed_seals()).filter(|(_, record, _)| Some(record.index) > block);
+    for rows in batches(newer, GROUP) {
+        let records = || rows.iter().map(|(_, record, _)| *record);
+        let contents: Vec<&Seal> = records().map(|record| &*record.seal).collect();
+        let seals = || contents.iter().copied();
         writer.group(|group| {
             group.borrowed(seals().map(|seal| seal.asset.as_str().as_bytes()))?;
             group.longs(seals().map(|seal| epoch_number(seal.epoch)))?;
@@ -353,34 +354,30 @@ fn seals(
             group.numbers(records().map(|record| record.leaf))?;
             group.texts(encoded(seals().map(Some)).flatten())?;
             group.numbers(records().map(|record| record.booked))?;
-            group.numbers(rows.iter().map(|row| row.asset))?;
-            group.optional_texts(encoded(rows.iter().map(|row| row.frontier.as_ref())))
+            group.numbers(rows.iter().map(|(asset, ..)| *asset))?;
+            group.optional_texts(encoded(rows.iter().map(|(.., frontier)| *frontier)))
         })?;
     }
     writer.into_file()
 }
 
-fn row_groups<T>(mut rows: impl Iterator<Item = T>) -> impl Iterator<Item = Vec<T>> {
-    std::iter::from_fn(move || {
-        Some(Vec::from_iter(rows.by_ref().take(GROUP))).filter(|group| !group.is_empty())
-    })
-}
-
-/// The canonical bytes of these values, in one shared buffer.
+/// The canonical bytes of these values. Each batch shares one buffer.
 fn encoded<'a, T: Canonical + 'a>(
-    values: impl ExactSizeIterator<Item = Option<&'a T>>,
+    values: impl Iterator<Item = Option<&'a T>>,
 ) -> impl Iterator<Item = Option<Text>> {
-    let mut out = Encoder::with_capacity(values.len() * 2 * size_of::<T>());
-    let mut length = |value: &T| {
-        let start = out.as_bytes().len();
-        value.encode(&mut out);
-        out.as_bytes().len() - start
-    };
-    let lengths: Vec<Option<usize>> = values.map(|value| value.map(&mut length)).collect();
-    let mut rest = Bytes::from(out.into_bytes());
-    lengths
-        .into_iter()
-        .map(move |length| Some(Text::from(rest.split_to(length?))))
+    batches(values, BATCH).flat_map(|values| {
+        let mut out = Encoder::with_capacity(values.len() * 2 * size_of::<T>());
+        let mut length = |value: &T| {
+            let start = out.as_bytes().len();
+            value.encode(&mut out);
+            out.as_bytes().len() - start
+        };
+        let lengths: Vec<Option<usize>> = values.iter().map(|value| value.map(&mut length)).collect();
+        let mut rest = Bytes::from(out.into_bytes());
+        lengths
+            .into_iter()
+            .map(move |length| Some(Text::from(rest.split_to(length?))))
+    })
 }
 
 fn epoch_number(epoch: Epoch) -> i64 {

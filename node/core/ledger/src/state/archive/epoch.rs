@@ -5,11 +5,12 @@ use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
+use crate::crypto::merkle::Frontier;
 use crate::market::ClearingRecord;
 use crate::model::asset::Handle;
 use crate::model::statement::Label;
 use crate::state::archive_row::{Bounds, Row, SealRow};
-use crate::state::journal::Book;
+use crate::state::journal::{Book, SealRecord};
 use crate::state::snapshot::{SnapshotError, book_digest, inconsistent, restore_clearings, restore_seals};
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -114,6 +115,16 @@ impl ArchivedEpoch {
 
     /// The epoch's seals, sorted by asset number and version.
     pub fn seals(&self) -> impl Iterator<Item = SealRow> + '_ {
+        self.borrowed_seals().map(|(asset, record, frontier)| SealRow {
+            asset,
+            record: record.clone(),
+            frontier: frontier.cloned(),
+        })
+    }
+
+    /// The fields of [`ArchivedEpoch::seals`], without copying them.
+    #[doc(hidden)]
+    pub fn borrowed_seals(&self) -> impl Iterator<Item = (u32, &SealRecord, Option<&Frontier>)> {
         let sealed = self
             .book
             .journals
@@ -121,15 +132,9 @@ impl ArchivedEpoch {
             .filter_map(|(handle, journal)| Some((handle, journal.prefix()?)));
         sealed.flat_map(|(asset, prefix)| {
             let newest = prefix.seals.len() - 1;
-            prefix
-                .seals
-                .iter()
-                .enumerate()
-                .map(move |(version, record)| SealRow {
-                    asset,
-                    record: record.clone(),
-                    frontier: (version == newest).then(|| prefix.frontier.clone()),
-                })
+            prefix.seals.iter().enumerate().map(move |(version, record)| {
+                (asset, record, (version == newest).then_some(&prefix.frontier))
+            })
         })
     }
 
