@@ -85,7 +85,7 @@ impl Archive {
         let Some(lent) = status::read(&self.ledger).snapshot_epoch(epoch) else {
             return Ok(());
         };
-        let mut lent = raft::spawn_background(pace, || lent.scan()).await?;
+        let mut lent = self.scan(vec![lent], pace).await?.remove(0);
         let (mut files, unchanged, grouped, existing) = {
             let ledger = status::read(&self.ledger);
             ledger.add_leaves(&mut lent);
@@ -116,8 +116,7 @@ impl Archive {
 
     /// Writes a group as it was planned, and evicts those of its epochs that haven't changed since.
     async fn archive_group(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<()> {
-        let digests = self.checkpoints.digests.lock().clone();
-        let mut epochs = raft::spawn_background(pace, move || digests.scan(epochs)).await?;
+        let mut epochs = self.scan(epochs, pace).await?;
         {
             let ledger = status::read(&self.ledger);
             epochs.iter_mut().for_each(|archived| ledger.add_leaves(archived));
@@ -144,6 +143,12 @@ impl Archive {
             }
         }
         raft::spawn_background(pace, || drop(epochs)).await
+    }
+
+    /// Scans each epoch. Those that the last checkpoint has hashed aren't hashed again.
+    async fn scan(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<Vec<ArchivedEpoch>> {
+        let digests = self.checkpoints.digests.lock().clone();
+        raft::spawn_background(pace, move || digests.scan(epochs)).await
     }
 
     /// Looks up the assets and contracts that these epochs mention.

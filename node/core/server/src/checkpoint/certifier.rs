@@ -248,7 +248,8 @@ impl Task<'_> {
 
     async fn certify(&mut self, job: Job, state: State) -> io::Result<()> {
         let (checkpoints, index) = (&self.local.checkpoints, job.position.index());
-        let (began, mut cache) = (Instant::now(), std::mem::take(&mut *checkpoints.digests.lock()));
+        // Work on a copy, because the archiver may need the cache meanwhile.
+        let (began, mut cache) = (Instant::now(), checkpoints.digests.lock().clone());
         let hash = move || (state.digest(&mut cache), state, cache);
         // Hash a replayed checkpoint at low priority, so that it doesn't delay catching up.
         let priority = match *self.ready_at.borrow() {
