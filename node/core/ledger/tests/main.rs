@@ -3,6 +3,7 @@
 #![allow(unreachable_pub, reason = "a test is no API")]
 
 mod adoption;
+mod affected_epochs;
 mod approvals;
 mod archive;
 mod batches;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
+use ledger::state::ledger::CheckedEpochs;
 use ledger::{Action, Applied, Body, Digest, Entry, Event, Ledger, NodeId, Outcome, Refusal};
 use parking_lot::RwLock;
 use raft::{
@@ -66,6 +67,8 @@ pub(crate) struct Machine {
     pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// The entries already decoded to find the epochs that they need, with their indices.
     pub(crate) decoded: VecDeque<(u64, Entry)>,
+    /// What the node knew before its restart, until the ledger reaches the state for which that holds.
+    pub(crate) checked_epochs: Option<CheckedEpochs>,
     /// The work of sealing since [`StateMachine::take_extra_work`] was last called, in bytes.
     pub(crate) sealing_work: u64,
     /// The digest of the genesis that this node was started with.
@@ -303,6 +306,8 @@ impl StateMachine for Machine {
             self.status_cell.set_applied_term(committed.term);
             self.archive.plan(&mut ledger);
             self.peer_keys.publish(&ledger);
+            self.checked_epochs
+                .take_if(|known| ledger.adopt_checked_epochs(known));
         }
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
@@ -405,6 +410,8 @@ impl StateMachine for Machine {
         self.events.skip_to(index, ledger.state());
         self.feed(ApplyEvent::Restored(origin));
         self.archive.restored(&mut ledger);
+        self.checked_epochs
+            .take_if(|known| ledger.adopt_checked_epochs(known));
         Ok(())
     }
 }
@@ -508,6 +515,7 @@ mod tests {
             archive: Arc::new(archive),
             kept_log: None,
             decoded: VecDeque::new(),
+            checked_epochs: None,
             sealing_work: 0,
             cluster,
             foreign: watch::Sender::new(None),

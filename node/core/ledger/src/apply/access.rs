@@ -79,7 +79,7 @@ impl Ledger {
             }
             self.allocations.forget();
             self.seal_progress
-                .terms_changed(work.index, valid_from.get()..EPOCHS);
+                .terms_changed(work.index, valid_from.get()..EPOCHS, &[member, group]);
             let [asset, upstream] = [member, group].map(|handle| self.assets.id(handle).clone());
             work.event(Event::LinkEnded {
                 asset,

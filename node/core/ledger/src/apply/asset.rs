@@ -90,7 +90,9 @@ impl Ledger {
             .links_within(asset, (valid_from.unwrap_or_default().get(), EPOCHS))
         {
             if old != links {
-                self.seal_progress.terms_changed(index, start..end);
+                let [from, to] = old.upstreams();
+                self.seal_progress
+                    .terms_changed(index, start..end, &[asset, from, to]);
             }
         }
     }

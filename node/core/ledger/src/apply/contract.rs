@@ -74,7 +74,7 @@ impl Ledger {
         self.assets.get_mut(owner).contracts.push(number);
         if status == Status::Active {
             self.seal_progress
-                .terms_changed(work.index, contract.terms.validity());
+                .terms_changed(work.index, contract.terms.validity(), &[owner, partner]);
         }
         Ok(self.contract_set(work, contract, valid_from))
     }
@@ -131,7 +131,8 @@ impl Ledger {
         if let Some(end) = record.history.as_ref().and_then(|history| history.end) {
             changed.start = changed.start.min(end.get());
         }
-        self.seal_progress.terms_changed(work.index, changed);
+        self.seal_progress
+            .terms_changed(work.index, changed, &record.sides());
         let contract = match valid_from {
             None => {
                 record.contract.status = next;
@@ -174,7 +175,7 @@ impl Ledger {
         for ((number, id), priority) in numbers.into_iter().zip(listed).zip(1..) {
             let record = self.contracts.get_mut(number);
             self.seal_progress
-                .terms_changed(work.index, record.valid_since(valid_from));
+                .terms_changed(work.index, record.valid_since(valid_from), &record.sides());
             let contract = match valid_from {
                 None => {
                     record.contract.priority = priority;

@@ -122,8 +122,11 @@ impl Ledger {
         let contract = &mut self.contracts.get_mut(number).contract;
         contract.terms.valid_from = terms.valid_from;
         let contract = contract.clone();
-        self.seal_progress
-            .terms_changed(work.index, contract.terms.validity());
+        self.seal_progress.terms_changed(
+            work.index,
+            contract.terms.validity(),
+            &self.contracts.get(number).sides(),
+        );
         Ok(self.contract_set(work, contract, terms.valid_from))
     }
 }

@@ -4,6 +4,7 @@
 //! outcome, and so is an undecodable entry ([`Ledger::apply_raw`]).
 
 mod access;
+mod affected_epochs;
 mod agreement;
 mod allowance;
 mod asset;
@@ -102,6 +103,7 @@ impl Ledger {
                 }
             }
         }
+        self.doubt_affected_epochs();
         if !work.seals.is_empty() {
             let header = self.make_block(index, std::mem::take(&mut work.seals));
             work.applied.block = Some(header);

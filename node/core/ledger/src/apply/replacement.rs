@@ -73,8 +73,10 @@ impl Ledger {
             balanced: 0,
             ..contract.clone()
         };
+        let sides = record.sides();
         self.contracts.push_version(self.contracts.known(&ppa)?, version);
-        self.seal_progress.terms_changed(work.index, terms.validity());
+        self.seal_progress
+            .terms_changed(work.index, terms.validity(), &sides);
         self.allocations.forget();
         work.event(Event::ContractReplaced { ppa, terms });
         Ok(Outcome::ContractFrom {

@@ -49,6 +49,22 @@ impl EpochSet {
         }
     }
 
+    pub(crate) fn add(&mut self, other: &EpochSet) {
+        other.ranges().for_each(|range| self.insert(range));
+    }
+
+    /// The part of the set that lies within a range.
+    pub(crate) fn part(&self, range: Range<u64>) -> EpochSet {
+        let Range { start, end } = range;
+        let ranges = self.0.range(..end).rev().take_while(|(_, to)| **to > start);
+        let ranges = ranges.map(|(from, to)| (start.max(*from), end.min(*to)));
+        EpochSet(ranges.filter(|(from, to)| from < to).collect())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(crate) fn subtract(&mut self, other: &EpochSet) {
         other.ranges().for_each(|range| self.remove(range));
     }
@@ -120,6 +136,7 @@ mod tests {
                 prop_assert!(set.ranges().flatten().eq(model.iter().copied()));
                 prop_assert_eq!(set.contains(Epoch::new(end).expect("small")), model.contains(&end));
                 prop_assert!(set.within(4..11).map(Epoch::get).eq(model.range(4..11).rev().copied()));
+                prop_assert!(set.part(4..11).ranges().flatten().eq(model.range(4..11).copied()));
                 prop_assert_eq!(EpochSet::from_bytes(&set.to_bytes()), Ok(set.clone()));
             }
         }

@@ -6,7 +6,7 @@ use crate::base::epoch_set::{EpochSet, only};
 use crate::base::units::{EPOCHS, Epoch};
 use crate::log::outcome::Held;
 use crate::log::refusal::Refusal;
-use crate::model::asset::AssetId;
+use crate::model::asset::{AssetId, Handle};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -18,8 +18,12 @@ const MOST_HELD: usize = 16;
 pub(crate) struct SealProgress {
     /// The epochs that were sealed as a whole under their current terms, with no asset held.
     pub(crate) complete: EpochSet,
-    /// The epochs in which a dry run found nothing to seal.
+    /// The epochs that left `complete` only for changes of terms that can't affect them.
+    pub(crate) unaffected: EpochSet,
+    /// The epochs in which a dry run found nothing to seal, and which no change has affected since.
     pub(crate) checked: EpochSet,
+    /// What the current entry has changed so far. It is empty between entries.
+    pub(crate) changes: Changes,
     /// The epochs whose terms and seals are unchanged since the ledger was restored from a snapshot.
     pub(crate) restored: EpochSet,
     /// The log index after which no entry has changed terms or audit rules.
@@ -28,26 +32,50 @@ pub(crate) struct SealProgress {
     pub(crate) held: BTreeMap<Epoch, BTreeMap<AssetId, &'static str>>,
 }
 
+/// Changes of terms whose effect on `unaffected` and `checked` is yet to be determined.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Changes {
+    /// The epochs of those two sets to which the changes apply.
+    pub(crate) epochs: EpochSet,
+    /// The assets that the changes concern.
+    pub(crate) assets: Vec<Handle>,
+}
+
 impl SealProgress {
     /// Records that the ledger was restored from the snapshot at `index`.
     pub(crate) fn restored_at(&mut self, index: u64) {
         (self.restored, self.terms_index) = ((0..EPOCHS).into(), index);
     }
 
-    /// Moves `complete` to `checked`. Snapshots of earlier rules lack it, so nodes agree on it only from the adoption on.
+    /// Moves `complete` and `unaffected` to `checked`. Snapshots of earlier rules lack the first, so nodes agree on it only from the
+    /// adoption on.
     pub(crate) fn rules_adopted(&mut self) {
-        let complete = std::mem::take(&mut self.complete);
-        complete.ranges().for_each(|range| self.checked.insert(range));
+        self.checked.add(&std::mem::take(&mut self.complete));
+        self.checked.add(&std::mem::take(&mut self.unaffected));
     }
 
-    /// Records that the entry at `index` changed the terms of these epochs.
-    pub(crate) fn terms_changed(&mut self, index: u64, epochs: Range<u64>) {
+    /// Records that the entry at `index` changed the terms of these epochs. `assets` are both sides of a contract, or an asset with a
+    /// new rule and its former upstreams.
+    pub(crate) fn terms_changed(&mut self, index: u64, epochs: Range<u64>, assets: &[Handle]) {
         self.terms_index = index;
-        self.invalidate(epochs);
+        self.unaffected.add(&self.complete.part(epochs.clone()));
+        self.complete.remove(epochs.clone());
+        self.restored.remove(epochs.clone());
+        let mut doubtful = self.unaffected.part(epochs.clone());
+        doubtful.add(&self.checked.part(epochs));
+        if !doubtful.is_empty() {
+            self.changes.epochs.add(&doubtful);
+            self.changes.assets.extend(assets);
+        }
     }
 
     pub(crate) fn invalidate(&mut self, epochs: Range<u64>) {
-        for set in [&mut self.complete, &mut self.checked, &mut self.restored] {
+        for set in [
+            &mut self.complete,
+            &mut self.unaffected,
+            &mut self.checked,
+            &mut self.restored,
+        ] {
             set.remove(epochs.clone());
         }
     }

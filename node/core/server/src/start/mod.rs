@@ -5,6 +5,7 @@
 //!
 //! The future is boxed so that it is compiled once, in this crate.
 
+mod checked_epochs;
 mod disk_check;
 mod encryption;
 mod error;
@@ -125,7 +126,7 @@ pub fn start_encrypted(
 
         let (feed_sender, feed) = mpsc::unbounded_channel();
         let state = SharedState::new(&setup, &feed_sender).await?;
-        let machine = state.machine(&setup, feed_sender);
+        let machine = state.machine(&setup, feed_sender, checked_epochs::read(&setup).await);
 
         let running = replication::start(&setup, &state, machine, feed, actors).await?;
         let replica = running.replica.clone();
@@ -134,6 +135,7 @@ pub fn start_encrypted(
 
         let node = services::start(&setup, &state, running).await;
         if node.is_ok() {
+            checked_epochs::keep(&setup, &state, replica.clone());
             replication::join_cluster(setup, state, replica);
         } else {
             state.supervisor.stop();

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use ledger::Ledger;
 use ledger::checkpoint::Anchor;
+use ledger::state::ledger::CheckedEpochs;
 use parking_lot::RwLock;
 use raft::{Attachments, Replica};
 use tokio::sync::{mpsc, watch};
@@ -109,7 +110,12 @@ impl SharedState {
     }
 
     /// Builds the state machine, which sends the applied entries to `feed`.
-    pub(super) fn machine(&self, setup: &Setup, feed: mpsc::UnboundedSender<ApplyEvent>) -> Machine {
+    pub(super) fn machine(
+        &self,
+        setup: &Setup,
+        feed: mpsc::UnboundedSender<ApplyEvent>,
+        checked_epochs: Option<CheckedEpochs>,
+    ) -> Machine {
         let Setup { config, home, .. } = setup;
         let local = Arc::new(Local {
             node: config.id,
@@ -140,6 +146,7 @@ impl SharedState {
             events: self.events.clone(),
             archive: Arc::clone(&self.archive),
             decoded: VecDeque::new(),
+            checked_epochs,
             sealing_work: 0,
             waiters: Arc::clone(&self.waiters),
             rates: Arc::clone(&self.rates),
