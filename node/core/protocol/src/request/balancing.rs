@@ -137,6 +137,16 @@ request! {
 }
 
 request! {
+    /// The metered statements of several meters in several epochs. The response may cover only the first epochs: send the rest
+    /// again. It is empty if the first alone is too large; then name fewer meters, or page through balancing.journal.
+    Metered = "balancing.metered" [ReadSealed] -> Vec<statement::MeteredEpoch>;
+    required {
+        assets: Vec<String> = ("assets", ASSETS, "the meters, at most 1000; an unknown one has no statements"),
+        epochs: Vec<u64> = ("epochs", EPOCHS in Epoch, "the epochs, in ascending order"),
+    }
+}
+
+request! {
     /// The statements past a seal's watermark, each with the asset for which it is late.
     Late = "balancing.late" [ReadSealed] -> Vec<statement::Booking>;
     optional {

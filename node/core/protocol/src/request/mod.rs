@@ -31,7 +31,7 @@ catalog! {
     asset: Upsert, UpsertMany, Get, Find, Query;
     audit: Log, RequestApproval, SetRule, Approve;
     balancing: Balance, UnsealedBalance, SealedBalance, IsSealed, LatestBalances, Bill, Epochs, Epoch, Course, Journal,
-        Late, Statements, Assets, Proof, DecodeSeal, Seal, Correct, SealEpoch, SealEpochs, AddSettlement,
+        Metered, Late, Statements, Assets, Proof, DecodeSeal, Seal, Correct, SealEpoch, SealEpochs, AddSettlement,
         AddSettlements, SetSettlement, SetSettlements, AddRoster, Peers, GetUpstream;
     cluster: Status, Blocks, Genesis, Voters, Order, AdoptRules, Unlinked, Nodes, CertifiedEpochs;
     community: Layout, Record, List, Records, Runs, Completeness, Run, Invoice, Proofs;

@@ -21,6 +21,7 @@ mod format;
 mod group;
 mod history;
 mod journals;
+mod metered;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -18,7 +18,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use ledger::log::generation::Lineage;
 use ledger::{
-    Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, Outcome, PublicKey, Signature, Timestamp,
+    Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, Outcome, PublicKey, Signature, Statement,
+    Timestamp,
 };
 use parking_lot::{RwLock, RwLockReadGuard};
 use protocol::response::node::certificate::AwaitedCertificate;
@@ -109,6 +110,16 @@ pub trait Backend: Send + Sync + 'static {
     fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
         let found = estimates::of_resident(&self.ledger().read(), asked);
         Box::pin(std::future::ready(Ok(found)))
+    }
+
+    /// The meters' own statements in an archived epoch, in booking order. `None` if they are to be read from the ledger instead.
+    #[doc(hidden)]
+    fn archived_values<'a>(
+        &'a self,
+        _epoch: Epoch,
+        _meters: &'a BTreeSet<AssetId>,
+    ) -> BoxFuture<'a, Result<Option<Vec<Statement>>, RequestError>> {
+        Box::pin(std::future::ready(Ok(None)))
     }
 
     /// Starts or polls a community's billing run; the voters sign a final one. Without an archive and peers, it is computed at once

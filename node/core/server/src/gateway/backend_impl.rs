@@ -1,11 +1,14 @@
 //! The gateway's implementation of [`Backend`], which the HTTP API calls.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;
-use ledger::{Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature};
+use ledger::{
+    Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature, Statement,
+};
 use parking_lot::{RwLock, RwLockReadGuard};
 use raft::{AttachmentError, BoxFuture, PeerTls};
 use tokio::time::Instant;
@@ -129,6 +132,15 @@ impl Backend for Gateway {
         Box::pin(async move { self.inner.archive.estimated(asked).await.map_err(damaged) })
     }
 
+    fn archived_values<'a>(
+        &'a self,
+        epoch: Epoch,
+        meters: &'a BTreeSet<AssetId>,
+    ) -> BoxFuture<'a, Result<Option<Vec<Statement>>, RequestError>> {
+        let damaged = |why: AttachmentError| RequestError::Damaged { why: why.to_string() };
+        Box::pin(async move { self.inner.archive.metered(epoch, meters).await.map_err(damaged) })
+    }
+
     fn billing_run(&self, query: Query, is_final: bool) -> BoxFuture<'_, Result<RunStatus, RunError>> {
         Box::pin(self.run_status(query, is_final))
     }
@@ -214,7 +226,7 @@ impl Backend for Gateway {
 
     fn status(&self) -> NodeStatus {
         let status = self.inner.replica.status();
-        let voters: std::collections::BTreeSet<NodeId> = status.voters.iter().flatten().copied().collect();
+        let voters: BTreeSet<NodeId> = status.voters.iter().flatten().copied().collect();
         NodeStatus {
             node: status.id,
             leader: status.leader,

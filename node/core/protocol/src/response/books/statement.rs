@@ -2,8 +2,8 @@
 
 use std::ops::Not;
 
-use ledger::StatementId;
 use ledger::model::statement::KindName;
+use ledger::{Statement, StatementId};
 use schemars::JsonSchema;
 use serde::de::{Error as _, Unexpected};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -59,6 +59,46 @@ pub struct Journal {
     #[serde(deserialize_with = "Option::deserialize")]
     pub version: Option<u32>,
     pub watermark: u64,
+}
+
+/// The metered statements of some meters in an epoch, in booking order.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MeteredEpoch {
+    pub epoch: u64,
+    pub statements: Vec<MeteredAmount>,
+}
+
+/// What a statement adds to a meter's total under a label.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MeteredAmount {
+    /// The CO2 in grams, negated if the meter is the sender.
+    pub co2eq: i64,
+    /// The energy in Wh, negated if the meter is the sender: it fed in, or a value that it drew is reversed.
+    pub drawn: i64,
+    pub label: Text,
+    pub meter: Text,
+}
+
+impl MeteredEpoch {
+    /// Lists those of the statements that are metered.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(epoch: u64, statements: &[Statement]) -> MeteredEpoch {
+        let amount = |statement: &Statement| {
+            let meter = statement.meter()?;
+            let sign = if *meter == statement.to { 1 } else { -1 };
+            Some(MeteredAmount {
+                co2eq: sign * statement.co2eq.get(),
+                drawn: sign * statement.energy.get(),
+                label: statement.label().into(),
+                meter: meter.as_str().into(),
+            })
+        };
+        let statements = statements.iter().filter_map(amount).collect();
+        MeteredEpoch { epoch, statements }
+    }
 }
 
 fn as_text<S: Serializer>(id: &StatementId, out: S) -> Result<S::Ok, S::Error> {

@@ -37,6 +37,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         balancing::seal::ROUTES,
         balancing::seal_many::ROUTES,
         balancing::journal::ROUTES,
+        balancing::metered::ROUTES,
         balancing::balance::ROUTES,
         balancing::proof::ROUTES,
         balancing::bill::ROUTES,

@@ -244,3 +244,43 @@ fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
         "with a cap, sealing another epoch may change this one"
     );
 }
+
+#[test]
+fn metered_statements_are_signed_and_in_booking_order() {
+    let client = Client::newest();
+    for (meter, drawn, co2eq) in [("b", 10, 4), ("a", -7, 0), ("other", 1, 0), ("b", 5, 2)] {
+        let total = json!({ "meterId": meter, "epoch": 7, "drawn": drawn, "co2eq": co2eq, "label": "x" });
+        client.done("balancing.setSettlement", total);
+    }
+    let expected = [("b", 10, 4), ("a", -7, 0), ("b", -5, -2)]
+        .map(|(meter, drawn, co2eq)| json!({ "meter": meter, "drawn": drawn, "co2eq": co2eq, "label": "x" }));
+    assert_eq!(
+        client.done(
+            "balancing.metered",
+            json!({ "assets": ["a", "b", "a", "unknown"], "epochs": [6, 7] })
+        ),
+        json!([{ "epoch": 6, "statements": [] }, { "epoch": 7, "statements": expected }])
+    );
+    let many = client.post(
+        "balancing.metered",
+        &json!({ "assets": vec!["a"; 1001], "epochs": [7] }),
+    );
+    assert_eq!(many.body["error"]["field"], "assets");
+}
+
+#[test]
+fn metered_statements_end_before_the_epoch_that_does_not_fit() {
+    let client = Client::newest();
+    client.settle("a", 6, 1);
+    for _ in 0..200 {
+        let value = json!({ "meterId": "a", "epoch": 7, "consumption": 1, "label": "x" });
+        client.done("balancing.addSettlements", json!(vec![value; 100]));
+    }
+    let covered = |epochs: &[u64]| {
+        let found = client.done("balancing.metered", json!({ "assets": ["a"], "epochs": epochs }));
+        found.as_array().expect("a list").len()
+    };
+    assert_eq!([covered(&[6, 7, 8]), covered(&[7, 8])], [1, 2]);
+    client.settle("a", 7, 1);
+    assert_eq!(covered(&[7, 8]), 0);
+}

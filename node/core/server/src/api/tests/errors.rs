@@ -43,6 +43,7 @@ pub(super) fn good(action: &str) -> Value {
         "balancing.setSettlement" => json!({ "meterId": "a", "epoch": 1, "drawn": 1, "label": "x" }),
         "balancing.addRoster" => json!({ "meters": ["a"] }),
         "balancing.sealEpoch" => json!({ "epoch": 1 }),
+        "balancing.metered" => json!({ "assets": ["a"], "epochs": [1] }),
         "balancing.sealEpochs" => json!({ "epochs": [1] }),
         "cluster.order" => json!({ "order": "e30.e30.e30" }),
         "cluster.adoptRules" => json!({ "rules": 1 }),

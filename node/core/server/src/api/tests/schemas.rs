@@ -159,6 +159,10 @@ fn gate_every_response_matches_its_schema() {
             "balancing.epoch",
             json!({ "epoch": 1337, "assetId": "bigbalancer", "limit": 2 }),
         ),
+        (
+            "balancing.metered",
+            json!({ "assets": ["seller1", "buyer1"], "epochs": [5, 1337] }),
+        ),
         ("balancing.course", json!({ "assetId": "seller1", "limit": 5 })),
         ("balancing.journal", of("seller1")),
         ("balancing.balance", of("seller1")),

@@ -5,6 +5,7 @@ pub(crate) mod bill;
 mod bill_estimates;
 pub(crate) mod epoch;
 pub(crate) mod journal;
+pub(crate) mod metered;
 pub(crate) mod proof;
 pub(crate) mod seal;
 pub(crate) mod seal_many;

@@ -45,6 +45,19 @@ fn metering_sees_a_journal_of_only_its_values() {
 }
 
 #[test]
+fn values_are_read_together_only_if_every_meter_may_be_read() {
+    let client = Client::joint();
+    let read = |assets: &[&str]| {
+        let body = json!({ "assets": assets, "epochs": [SEALED] });
+        client.read_as(Metering, "balancing.metered", &body)
+    };
+    // The group's journal has the values of a member that the key doesn't meter.
+    let own = read(&["coop/house", "coop/roof"]);
+    assert_eq!(names(&own.body[0]["statements"], "meter"), ["coop/roof"; 2]);
+    assert_eq!(read(&["coop/roof", "ann/flat"]).result(), "missing_role");
+}
+
+#[test]
 fn figures_of_trades_and_of_the_whole_ledger_are_left_out() {
     let client = Client::joint();
     let course = |actor| {

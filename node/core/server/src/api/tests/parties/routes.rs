@@ -135,6 +135,11 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("metering.assets", json!({}), Who::KnownKeys),
         ("asset.get", roof(), READERS_AND_METERING),
         ("balancing.getUpstream", roof(), READERS_AND_METERING),
+        (
+            "balancing.metered",
+            json!({ "assets": ["coop/roof"], "epochs": [SEALED, OPEN] }),
+            READERS_AND_METERING,
+        ),
         ("balancing.course", roof(), READERS_AND_METERING),
         ("balancing.journal", at(SEALED), READERS_AND_METERING),
         ("balancing.journal", at(OPEN), READERS_AND_METERING),

@@ -1,0 +1,47 @@
+//! Reads meters' values from an archived epoch's table of statements, without loading the epoch or reading its seals.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use ledger::{AssetId, Epoch, Statement};
+use raft::{AttachmentError, AttachmentReader};
+
+use super::source::Source;
+use super::{Archive, format};
+
+/// A larger epoch is left to the read cache, which bounds the memory and decodes it once for all requests.
+const MOST_BYTES: u64 = 1 << 20;
+
+impl Archive {
+    /// The meters' own statements, in booking order; `None` if the epoch is in memory or large.
+    pub(crate) async fn metered(
+        &self,
+        epoch: Epoch,
+        meters: &BTreeSet<AssetId>,
+    ) -> Result<Option<Vec<Statement>>, AttachmentError> {
+        let (_held, tables) = {
+            let ledger = self.view.read();
+            let is_small = ledger.archived_bytes(epoch) <= Some(MOST_BYTES);
+            let Some(tables) = Source::all(&ledger, epoch).filter(|_| is_small) else {
+                return Ok(None);
+            };
+            let tables: Vec<Source> = tables.into_iter().step_by(format::TABLES.len()).collect();
+            (self.hold(&tables), tables)
+        };
+        let mut rows = Vec::new();
+        for content in self.read(&tables, AttachmentReader::Guest).await? {
+            let table = format::open(&content, "statements", epoch)?;
+            rows.extend(format::rows(&table)?.filter(|(row, _)| row.is_metered()));
+        }
+        let (ledger, mut own) = (self.view.read(), Vec::new());
+        for (row, label) in rows {
+            let statement = ledger
+                .statement_of_row(epoch, row, label)
+                .ok_or_else(|| io::Error::other(format!("epoch {epoch} has an invalid statement")))?;
+            if statement.meter().is_some_and(|meter| meters.contains(meter)) {
+                own.push(statement);
+            }
+        }
+        Ok(Some(own))
+    }
+}
