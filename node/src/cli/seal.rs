@@ -7,6 +7,7 @@ use protocol::request::cluster;
 use protocol::response::node::status::Status;
 
 use super::progress::Progress;
+use super::support::epoch_list::EpochList;
 use super::support::period::PeriodOptions;
 use super::support::{client, held, sealing};
 use super::{Failure, text};
@@ -42,8 +43,9 @@ impl Command {
         self.period.resolve_last(&self.connection, PATIENCE).await?;
         let client = self.connection.connect(PATIENCE).await?;
         let (epochs, key) = (self.ended_epochs(&client).await?, client::random_key()?);
-        let progress = Progress::new("epochs", epochs.len() as u64);
-        let (mut rest, mut changed, mut held, mut first_held) = (&epochs[..], 0, 0, None);
+        let due = without_up_to_date(&client, &epochs).await?;
+        let progress = Progress::new("epochs", due.len() as u64);
+        let (mut rest, mut changed, mut held, mut first_held) = (&due[..], 0, 0, None);
         while let Some(first) = rest.first() {
             let results = match self.under.as_deref() {
                 None => sealing::seal_some(&client, 0, &rest[..rest.len().min(BATCH)], &key).await,
@@ -107,4 +109,18 @@ impl Command {
         }
         Ok((first..end.min(current)).collect())
     }
+}
+
+/// Leaves out the epochs in which sealing would change nothing, because every node would load them from its archive.
+async fn without_up_to_date(client: &Client, epochs: &[u64]) -> Result<Vec<u64>, Failure> {
+    let up_to_date = match EpochList::read(client, epochs).await {
+        // Sealing doesn't depend on this read, and has its own refusals, which say more.
+        Err(Failure::Refused(_)) => return Ok(epochs.to_vec()),
+        list => list?.up_to_date(),
+    };
+    Ok(epochs
+        .iter()
+        .copied()
+        .filter(|epoch| !up_to_date.contains(epoch))
+        .collect())
 }

@@ -5,7 +5,6 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 use protocol::request::cluster::Status;
 use serde_json::json;
 
@@ -13,7 +12,7 @@ use super::super::progress::Progress;
 use super::super::table::thousands;
 use super::super::{Failure, text};
 use super::approval::Remainder;
-use super::lookup::{AT_ONCE, Lookup, Stored};
+use super::lookup::{Lookup, Stored, batches};
 use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
 use super::sending::Sender;
 use super::shares::Shares;
@@ -108,13 +107,13 @@ pub(super) async fn run(
                 files.clock.moment(*epochs.start())
             ),
         };
-        let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
+        let lookup = Lookup::new(client, &window).await?;
         let changes = plan(&lookup, files, &window, &mut planner, unchecked.as_mut(), &undone).await?;
         if let Some(mut shares) = unchecked.take_if(|shares| shares.are_changed()) {
             // A gap may continue in the later ranges, so all of them are checked before any share is replaced.
             for epochs in &ranges[place + 1..] {
                 let later = files.load(epochs, &mut Overruled::default())?;
-                let lookup = Lookup::new(client, &later, files.assets.is_some()).await?;
+                let lookup = Lookup::new(client, &later).await?;
                 plan(
                     &lookup,
                     files,
@@ -178,7 +177,7 @@ async fn remainder(
     let mut remainder = Remainder::default();
     for epochs in ranges {
         let window = files.load(epochs, &mut Overruled::default())?;
-        let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
+        let lookup = Lookup::new(client, &window).await?;
         remainder.add(
             &window,
             &plan(
@@ -204,14 +203,12 @@ async fn plan<'w>(
     mut shares: Option<&mut Shares<'_>>,
     undone: &str,
 ) -> Result<Vec<Change<'w>>, Failure> {
-    let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
-    let read = |entries| async move { Ok::<_, Failure>((entries, lookup.totals(entries).await?)) };
-    let mut epochs = stream::iter(epochs).map(read).buffered(AT_ONCE);
     let (mut changes, nothing) = (Vec::new(), Stored::default());
-    while let Some((entries, totals)) = epochs.try_next().await? {
+    for entries in batches(&window.entries) {
+        let totals = lookup.totals(entries).await?;
         for cell in entries.chunk_by(Entry::is_same_cell) {
             let Entry { meter, epoch, .. } = cell[0];
-            let totals = totals.get(&meter).unwrap_or(&nothing);
+            let totals = totals.get(&(epoch, meter)).unwrap_or(&nothing);
             let start = changes.len();
             planner
                 .plan(window, cell, totals, &mut changes)

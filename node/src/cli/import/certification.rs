@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use meters::Clock;
-use protocol::request::balancing::Epochs;
 use protocol::response::books::epoch::EpochSummary;
 
 use super::super::Failure;
 use super::super::progress::Progress;
-use super::lookup::PAGE;
+use crate::cli::support::epoch_list::EpochList;
 use crate::cli::support::poll::Poll;
 use server::client::Client;
 
@@ -42,15 +41,9 @@ pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clo
 }
 
 async fn remove_certified(client: &Client, epochs: &mut BTreeSet<u64>) -> Result<(), Failure> {
-    let mut end = u64::MAX;
-    while let Some(last) = epochs.range(..end).next_back() {
-        let page = client
-            .fetch(0, &Epochs::new().before(last + 1).limit(PAGE))
-            .await?;
-        for listed in page.iter().filter(|listed| is_certified(listed)) {
-            epochs.remove(&listed.epoch);
-        }
-        end = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
+    let list = EpochList::read(client, &Vec::from_iter(epochs.iter().copied())).await?;
+    for listed in list.used.iter().filter(|listed| is_certified(listed)) {
+        epochs.remove(&listed.epoch);
     }
     Ok(())
 }

@@ -1,36 +1,38 @@
 //! Finds what the ledger already has for the meters and epochs of a window.
 //!
-//! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many meters of one epoch are
-//! read together, from the journals of their upstreams.
+//! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many meters and epochs are
+//! read together. What a node doesn't answer in that way is read from each meter's journal.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use forward::FolderMark;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ledger::AssetId;
 use ledger::model::estimate::{Estimates, is_gap_mark, is_mark};
 use protocol::Call;
 use protocol::request::asset;
-use protocol::request::balancing::{Course, Epochs, Journal};
+use protocol::request::balancing::{Course, Journal, Metered};
 use protocol::request::metering::LastReading;
-use protocol::response::books::epoch::EpochSummary;
-use protocol::response::books::statement::Booking;
+use protocol::response::books::statement::{Booking, MeteredEpoch};
 
 use super::super::{Failure, text};
 use super::window::{Entry, Window, tidy};
+use crate::cli::support::epoch_list::EpochList;
 use server::client::{ApiRequest, Client};
 
-const ROOT: &str = "eaf_generic_balancegroup";
-/// Requests at once, at each of the two levels: epochs, and meters within one.
-pub(super) const AT_ONCE: usize = 8;
-/// The most that `balancing.epochs` returns.
-pub(super) const PAGE: usize = 1_000;
-/// The number of meters, and of epochs, from which reading upstreams saves requests.
-const MANY: usize = 4;
-/// Reading so many statements costs about as much as a request.
-const STATEMENTS_A_REQUEST: usize = 32;
+/// Requests at once.
+const AT_ONCE: usize = 8;
+/// Requests at once for single journals, which are small.
+const JOURNALS_AT_ONCE: usize = 64;
+/// The most that `balancing.metered` takes.
+const METERS: usize = 1_000;
+const EPOCHS: usize = 64;
+/// A batch gets no further epoch once it has this many values.
+const VALUES: usize = 10_000;
+
+/// An epoch, and a meter's place in the window.
+type Cell = (u64, usize);
 
 /// What a meter has under one label.
 #[derive(Debug)]
@@ -69,39 +71,29 @@ pub(super) struct Stored {
 }
 
 impl Stored {
-    /// Adds a statement to its label's total. A reversal swaps sender and receiver, so the direction gives the sign.
-    fn add(&mut self, statement: &Booking) {
-        let sign = if statement.meter.as_ref() == Some(&statement.to) {
-            1
-        } else {
-            -1
-        };
-        let (drawn, co2) = (sign * statement.energy, sign * statement.co2eq);
-        self.estimates.add(&statement.label, drawn);
-        if let Some(mark) = FolderMark::parse(&statement.label, drawn) {
+    /// Adds a statement's signed amounts to its label's total.
+    fn add(&mut self, label: &str, drawn: i64, co2: i64) {
+        self.estimates.add(label, drawn);
+        if let Some(mark) = FolderMark::parse(label, drawn) {
             for total in &mut self.totals {
                 total.is_forwarded |= mark.is_of(&total.label);
             }
             return;
         }
-        if is_mark(&statement.label, drawn) {
+        if is_mark(label, drawn) {
             self.has_marks = true;
-            if is_gap_mark(&statement.label) {
-                self.gap_marks.push(str::to_owned(&statement.label));
+            if is_gap_mark(label) {
+                self.gap_marks.push(label.to_owned());
             }
             return;
         }
-        match self
-            .totals
-            .iter_mut()
-            .find(|total| total.label == *statement.label)
-        {
+        match self.totals.iter_mut().find(|total| total.label == label) {
             Some(total) => {
                 total.earlier.push(total.drawn);
                 (total.drawn, total.co2) = (total.drawn + drawn, total.co2 + co2);
             }
             None => self.totals.push(Total {
-                label: str::to_owned(&statement.label),
+                label: label.to_owned(),
                 drawn,
                 co2,
                 is_forwarded: false,
@@ -134,75 +126,143 @@ pub(super) struct Lookup<'a> {
     pub(super) up_to_date: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,
-    /// By meter; empty if the meters are read one by one.
-    upstreams: Vec<BTreeSet<String>>,
+    /// Set once a node has refused `balancing.metered`.
+    one_by_one: AtomicBool,
+}
+
+/// Splits a window's entries into runs of whole epochs that are read together.
+pub(super) fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
+    std::iter::from_fn(move || {
+        let mut length = 0;
+        for epoch in entries
+            .chunk_by(|one, other| one.epoch == other.epoch)
+            .take(EPOCHS)
+        {
+            length += epoch.len();
+            if length >= VALUES {
+                break;
+            }
+        }
+        entries.split_off(..length).filter(|batch| !batch.is_empty())
+    })
 }
 
 impl<'a> Lookup<'a> {
-    /// With `one_by_one`, no upstream's journal is read: after a backdated move it lacks the meter's zeros and marks.
-    pub(super) async fn new(
-        client: &'a Client,
-        window: &'a Window,
-        one_by_one: bool,
-    ) -> Result<Self, Failure> {
+    pub(super) async fn new(client: &'a Client, window: &'a Window) -> Result<Self, Failure> {
+        let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
+        let list = EpochList::read(client, &Vec::from_iter(epochs.map(|entries| entries[0].epoch))).await?;
         let mut lookup = Self {
             client,
             window,
             places: window.meters.iter().map(|id| &**id).zip(0..).collect(),
-            recent: String::new(),
-            used: BTreeSet::new(),
-            up_to_date: BTreeSet::new(),
+            used: list.used.iter().map(|listed| listed.epoch).collect(),
+            up_to_date: list.up_to_date(),
+            recent: list.node,
             newest: Vec::new(),
-            upstreams: Vec::new(),
+            one_by_one: AtomicBool::new(false),
         };
-        lookup.find_used_epochs().await?;
-        let spans = lookup.spans(|entry| lookup.used.contains(&entry.epoch));
-        let newest = spans
+        let mut last = vec![None; window.meters.len()];
+        for entry in window
+            .entries
             .iter()
-            .enumerate()
-            .map(|(meter, span)| lookup.find_newest(meter, span.as_ref()));
-        lookup.newest = stream::iter(newest).buffered(AT_ONCE).try_collect().await?;
-        let spans = lookup.spans(|entry| lookup.may_be_known(entry));
-        let is_long = |span: &&RangeInclusive<u64>| span.end() - span.start() >= MANY as u64;
-        if !one_by_one
-            && spans.iter().flatten().filter(is_long).count() >= MANY
-            && lookup.may_read_upstreams().await?
+            .filter(|entry| lookup.used.contains(&entry.epoch))
         {
-            let upstreams = spans
-                .iter()
-                .enumerate()
-                .map(|(meter, span)| lookup.find_upstreams(meter, span.as_ref()));
-            lookup.upstreams = stream::iter(upstreams).buffered(AT_ONCE).try_collect().await?;
+            last[entry.meter] = Some(entry.epoch);
         }
+        let newest = last
+            .into_iter()
+            .enumerate()
+            .map(|(meter, last)| lookup.find_newest(meter, last));
+        lookup.newest = stream::iter(newest).buffered(AT_ONCE).try_collect().await?;
         Ok(lookup)
     }
 
-    /// The totals of the meters of one epoch's entries, by meter. Meters without any may be missing.
-    pub(super) async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<usize, Stored>, Failure> {
-        let epoch = entries[0].epoch;
+    /// The totals for one of the [`batches`]. Cells without any may be missing.
+    pub(super) async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<Cell, Stored>, Failure> {
         let wanted = entries.iter().filter(|entry| self.may_be_known(entry));
-        let mut meters: Vec<usize> = wanted.map(|entry| entry.meter).collect();
-        meters.dedup();
-        let mut totals = BTreeMap::new();
-        if meters.len() >= MANY && !self.upstreams.is_empty() {
-            totals = self.read_upstreams(epoch, &meters).await?;
-            // Only the meter's own journal has all the statements that mark its estimates, in order.
-            totals.retain(|_, stored| !stored.has_marks);
-            for entry in entries.iter().filter(|entry| entry.estimated) {
-                totals.remove(&entry.meter);
-            }
-            meters.retain(|meter| !totals.contains_key(meter));
+        let mut groups = BTreeMap::<usize, Vec<Cell>>::new();
+        for entry in wanted {
+            groups
+                .entry(entry.meter / METERS)
+                .or_default()
+                .push((entry.epoch, entry.meter));
         }
-        let read = |meter: usize| async move {
-            Ok::<_, Failure>((meter, self.read_journal(&self.window.meters[meter], epoch).await?))
-        };
-        let single: Vec<_> = stream::iter(meters)
-            .map(read)
-            .buffered(AT_ONCE)
-            .try_collect()
-            .await?;
-        totals.extend(single);
+        let mut totals = BTreeMap::new();
+        for mut cells in groups.into_values() {
+            cells.dedup();
+            let mut rest = &cells[..];
+            while !rest.is_empty() {
+                rest = &rest[self.read_some(rest, &mut totals).await?..];
+            }
+        }
         Ok(totals)
+    }
+
+    /// Reads at least the first epoch of these ascending cells, and returns how many cells are done.
+    async fn read_some(&self, cells: &[Cell], totals: &mut BTreeMap<Cell, Stored>) -> Result<usize, Failure> {
+        let up_to = |last: u64| cells.partition_point(|(epoch, _)| *epoch <= last);
+        let Some(found) = self.read_together(cells).await? else {
+            return self.read_singly(cells, totals).await;
+        };
+        let Some(last) = found.last() else {
+            return self.read_singly(&cells[..up_to(cells[0].0)], totals).await;
+        };
+        for MeteredEpoch {
+            epoch, statements, ..
+        } in &found
+        {
+            for amount in statements {
+                let meter = self
+                    .places
+                    .get(&*amount.meter)
+                    .ok_or_else(|| unasked("a meter"))?;
+                let stored = totals.entry((*epoch, *meter)).or_default();
+                stored.add(&amount.label, amount.drawn, amount.co2eq);
+            }
+        }
+        Ok(up_to(last.epoch))
+    }
+
+    /// The statements of as many of the first epochs as fit into a response; `None` if the nodes refuse.
+    async fn read_together(&self, cells: &[Cell]) -> Result<Option<Vec<MeteredEpoch>>, Failure> {
+        if self.one_by_one.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        let (mut epochs, meters): (Vec<u64>, BTreeSet<usize>) = cells.iter().copied().unzip();
+        epochs.dedup();
+        let meters: Vec<String> = meters
+            .iter()
+            .map(|meter| self.window.meters[*meter].to_string())
+            .collect();
+        let request = Metered::new(meters, epochs);
+        let found = match self.ask(&request).await {
+            // An older node lacks the action. If the reason is another, the journals are refused for it too.
+            Err(Failure::Refused(_)) => {
+                self.one_by_one.store(true, Ordering::Relaxed);
+                None
+            }
+            found => found?,
+        };
+        let covered: Vec<u64> = found.iter().flatten().map(|listed| listed.epoch).collect();
+        match request.epochs.starts_with(&covered) {
+            true => Ok(found),
+            false => Err(unasked("a sequence of epochs")),
+        }
+    }
+
+    /// Reads each cell's journal, and returns their number.
+    async fn read_singly(
+        &self,
+        cells: &[Cell],
+        totals: &mut BTreeMap<Cell, Stored>,
+    ) -> Result<usize, Failure> {
+        let read = |(epoch, meter): Cell| self.read_journal(&self.window.meters[meter], epoch);
+        let journals = stream::iter(cells.iter().copied())
+            .map(read)
+            .buffered(JOURNALS_AT_ONCE);
+        let stored: Vec<Stored> = journals.try_collect().await?;
+        totals.extend(cells.iter().copied().zip(stored));
+        Ok(cells.len())
     }
 
     /// What one meter has in any epoch, according to its own journal.
@@ -211,7 +271,10 @@ impl<'a> Lookup<'a> {
         let mut totals = Stored::default();
         for statement in journal.into_iter().flat_map(|journal| journal.statements) {
             if metered_by(&statement).is_some_and(|meter| meter == id) {
-                totals.add(&statement);
+                // A reversal swaps sender and receiver, so the direction gives the sign.
+                let is_receiver = statement.meter.as_ref() == Some(&statement.to);
+                let sign = if is_receiver { 1 } else { -1 };
+                totals.add(&statement.label, sign * statement.energy, sign * statement.co2eq);
             }
         }
         Ok(totals)
@@ -222,105 +285,15 @@ impl<'a> Lookup<'a> {
         Ok(self.ask(&LastReading::new(id)).await?.flatten().is_some())
     }
 
-    /// The totals of those meters that appear in the journals of their upstreams, if these are short enough to be read whole.
-    async fn read_upstreams(&self, epoch: u64, meters: &[usize]) -> Result<BTreeMap<usize, Stored>, Failure> {
-        // The root has the values that were booked before a meter got its rule.
-        let mut below = BTreeMap::from([(ROOT, 0)]);
-        for upstream in meters.iter().flat_map(|meter| &self.upstreams[*meter]) {
-            *below.entry(upstream).or_default() += 1;
-        }
-        below.insert(ROOT, meters.len());
-        let (mut totals, mut read) = (BTreeMap::<usize, Stored>::new(), BTreeSet::new());
-        for (upstream, count) in below.into_iter().filter(|(_, count)| *count > 1) {
-            let limit = count * STATEMENTS_A_REQUEST;
-            let journal = self.ask(&Journal::new(upstream, epoch).limit(limit)).await?;
-            let Some(journal) = journal.filter(|journal| journal.statements.len() < limit) else {
-                continue;
-            };
-            read.insert(upstream);
-            for statement in journal.statements {
-                let meter = metered_by(&statement).filter(|meter| meter != upstream);
-                if let Some(meter) = meter.and_then(|meter| self.places.get(&*meter))
-                    && meters.binary_search(meter).is_ok()
-                {
-                    totals.entry(*meter).or_default().add(&statement);
-                }
-            }
-        }
-        totals.retain(|meter, _| {
-            self.upstreams[*meter]
-                .iter()
-                .all(|upstream| read.contains(&**upstream))
-        });
-        Ok(totals)
-    }
-
     fn may_be_known(&self, entry: &Entry) -> bool {
         self.newest[entry.meter] >= Some(entry.epoch) && self.used.contains(&entry.epoch)
     }
 
-    /// By meter: from its first entry that counts to its last.
-    fn spans(&self, counts: impl Fn(&Entry) -> bool) -> Vec<Option<RangeInclusive<u64>>> {
-        let mut spans: Vec<Option<RangeInclusive<u64>>> = vec![None; self.window.meters.len()];
-        for entry in self.window.entries.iter().filter(|entry| counts(entry)) {
-            let span = &mut spans[entry.meter];
-            *span = Some(span.as_ref().map_or(entry.epoch, |span| *span.start())..=entry.epoch);
-        }
-        spans
-    }
-
-    async fn find_used_epochs(&mut self) -> Result<(), Failure> {
-        let mut entries = &self.window.entries[..];
-        while let Some(last) = entries.last() {
-            let ask = ApiRequest::of(&Epochs::new().before(last.epoch + 1).limit(PAGE));
-            let answer = self.client.call(0, &ask).await?;
-            self.recent.clone_from(&answer.node);
-            let page: Vec<EpochSummary> = answer.parse(&ask.action)?;
-            self.used.extend(page.iter().map(|listed| listed.epoch));
-            let up_to_date = page.iter().filter(|listed| listed.up_to_date == Some(true));
-            self.up_to_date.extend(up_to_date.map(|listed| listed.epoch));
-            let oldest = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
-            entries = &entries[..entries.partition_point(|entry| entry.epoch < oldest)];
-        }
-        Ok(())
-    }
-
-    async fn find_newest(
-        &self,
-        meter: usize,
-        span: Option<&RangeInclusive<u64>>,
-    ) -> Result<Option<u64>, Failure> {
-        let Some(span) = span else { return Ok(None) };
-        let request = Course::new(&self.window.meters[meter])
-            .before(span.end() + 1)
-            .limit(1);
+    async fn find_newest(&self, meter: usize, last: Option<u64>) -> Result<Option<u64>, Failure> {
+        let Some(last) = last else { return Ok(None) };
+        let request = Course::new(&self.window.meters[meter]).before(last + 1).limit(1);
         let course = self.ask(&request).await?;
         Ok(course.and_then(|course| Some(course.first()?.epoch)))
-    }
-
-    /// Whether the key may read every journal, which is so if it may read the root's. The role `metering` reads only its meters.
-    async fn may_read_upstreams(&self) -> Result<bool, Failure> {
-        let ask = ApiRequest::of(&asset::Get::new(ROOT));
-        Ok(self.client.call(0, &ask).await?.code() != "missing_role")
-    }
-
-    async fn find_upstreams(
-        &self,
-        meter: usize,
-        span: Option<&RangeInclusive<u64>>,
-    ) -> Result<BTreeSet<String>, Failure> {
-        let mut upstreams = BTreeSet::new();
-        for epoch in span.into_iter().flat_map(|span| [span.start(), span.end()]) {
-            let request = asset::Get::new(&self.window.meters[meter]).epoch(*epoch);
-            let rule = self
-                .ask(&request)
-                .await?
-                .map(|asset| asset.balancerule)
-                .unwrap_or_default();
-            let [from, to] = [&rule.from, &rule.to].map(|side| side.as_ref().map(AssetId::as_str));
-            upstreams.extend([from.or(to), to.or(from)].map(|side| side.unwrap_or(ROOT).to_owned()));
-        }
-        Ok(upstreams)
     }
 
     /// `None` if the asset is unknown.
@@ -339,6 +312,13 @@ impl<'a> Lookup<'a> {
         }
         Ok(Some(answer.parse(R::NAME)?))
     }
+}
+
+fn unasked(what: &str) -> Failure {
+    Failure::Broken(format!(
+        "{}: the response has {what} that the request didn't name",
+        Metered::NAME
+    ))
 }
 
 /// The meter that measured a statement, in the form of the window's ids.
