@@ -2,6 +2,7 @@
 
 mod corrections;
 mod estimates;
+mod history;
 mod reading;
 mod registers;
 mod sealing;

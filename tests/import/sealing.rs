@@ -7,7 +7,7 @@ use crate::common::cluster::SOON;
 use crate::common::{Plan, eventually};
 
 /// A file in which `seller` feeds in and `buyer` draws so many kWh in each of 200 quarter-hours from [`FIRST`] on.
-fn two_meters(energy: &str) -> String {
+pub(super) fn two_meters(energy: &str) -> String {
     let row = |quarter: u64| {
         let start = jiff::Timestamp::from_second((FIRST + quarter).cast_signed() * 900).expect("a time");
         format!("seller,{start},0,{energy}\nbuyer,{start},{energy},0\n")
@@ -20,13 +20,13 @@ fn two_meters(energy: &str) -> String {
 
 impl Node {
     /// A node that archives an epoch as soon as it can.
-    fn archiving() -> Self {
+    pub(super) fn archiving() -> Self {
         let cluster = Plan::nodes(1).options("[archive]\nafter_epochs = 1\n").start();
         Self(cluster)
     }
 
     /// Imports with `--seal`; returns the numbers of new, changed and late values and of sealed epochs.
-    fn seal(&self, file: &str) -> [u64; 4] {
+    pub(super) fn seal(&self, file: &str) -> [u64; 4] {
         let (code, out, notes) = self.run(&["--seal"], &[file]);
         assert_eq!(code, 0, "{notes}");
         let counts: Value = serde_json::from_str(&out).expect("JSON");
@@ -48,7 +48,7 @@ impl Node {
         epoch["deliveries"][0]["energy"].as_u64().unwrap_or(0)
     }
 
-    fn await_archived(&self, quarter: u64) {
+    pub(super) fn await_archived(&self, quarter: u64) {
         let ask = json!({"before": FIRST + quarter + 1, "limit": 1});
         eventually("an archived epoch", SOON, || {
             (self.0.ok(1, "balancing.epochs", &ask)[0]["archived"] == true).then_some(())
