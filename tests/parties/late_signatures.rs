@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::thread;
 
-use gridseal::keys::identity::public;
+use gridseal::keys::identity::{key_x, public};
 use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Grant, Limit, Role, SealPolicy};
 use serde_json::{Value, json};
@@ -52,6 +52,10 @@ fn actions(parties: &Parties) -> Vec<Action> {
         Action::ReplaceKey {
             old: work,
             new: Some(successor),
+        },
+        Action::ReplaceKey {
+            old: successor,
+            new: None,
         },
         Action::AdoptRules { rules: NEWEST },
         Action::RegisterNode {
@@ -102,6 +106,7 @@ fn sign_all(together: bool) {
         results.sort();
         let expected = match action {
             Action::Revoke { .. } => ["index", "pending", "unknown_grant"],
+            Action::ReplaceKey { new: Some(_), .. } => ["index", "pending", "unknown_key"],
             Action::AdoptRules { .. } => ["index rules", "index rules", "pending"],
             _ => ["index", "index", "pending"],
         };
@@ -111,6 +116,15 @@ fn sign_all(together: bool) {
             assert_eq!(open["actions"], json!([]), "{action:?}");
         }
     }
+
+    let mistyped = coop.submit(&admins[0], Action::RevokeNode { node: 9 });
+    assert_eq!(code(&mistyped), "unknown_node");
+
+    // This admin has rights, but never got those of the replaced key.
+    let [old, new] = [coop.key("work"), coop.admin()].map(|key| key_x(&public(&key)));
+    let (old, new) = (format!("old={old}"), format!("new={new}"));
+    let (exit, _, error) = coop.run(&["call", "access.replaceKey", &old, &new, "--key", "data/admin.key"]);
+    assert!(exit == 1 && error.contains("already made this change"), "{error}");
 }
 
 fn code(response: &Response) -> &str {

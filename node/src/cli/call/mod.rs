@@ -189,6 +189,10 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
             Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
         }
         "access.replaceKey" | "access.setAdmins" if answer.is_ok() => Some(BACKUP_WARNING.to_owned()),
+        "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(as_called(
+            "If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: \
+             gridseal call access.list --key data/admin.key",
+        )),
         "access.revoke" if is_dated() => Some(
             "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),
         ),

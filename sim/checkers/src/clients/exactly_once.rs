@@ -6,8 +6,7 @@ use crate::clients::requests;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::{Comparison, FirstAnswer};
 use crate::oracle::digest;
-use crate::oracle::entry::{Action, Nonce};
-use crate::oracle::grant::AccessChange;
+use crate::oracle::entry::Nonce;
 use crate::wording::{difference, list, or_none};
 
 /// Derives the nonce from an idempotency key, as every gateway does.
@@ -49,7 +48,6 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
             .map_or(&[][..], Vec::as_slice);
         let violation = match (&operation.outcome, first) {
             (_, [_, _, ..]) => Some(("exactly once", "was executed more than once".to_owned())),
-            (Outcome::Done, []) if is_late_signature(operation, &comparison.first_answers) => None,
             (Outcome::Done, []) => Some(("durability", "was acknowledged, but is not in the log".to_owned())),
             (Outcome::Done, [FirstAnswer { code: Some(_), .. }]) => Some((
                 "exactly once",
@@ -81,23 +79,6 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
         }
     }
     violations
-}
-
-/// Whether the operation signs a replacement of a key that the log had executed by the index of its response. Such a signature
-/// succeeds without being logged.
-fn is_late_signature(operation: &Operation, log: &[FirstAnswer]) -> bool {
-    let told = operation.told.as_ref().filter(|told| told.words == "done");
-    let index = told.and_then(|told| told.index);
-    log.iter().any(|first| {
-        let Action::Access(AccessChange::ReplaceKey(old, new)) = &first.asked else {
-            return false;
-        };
-        let keys = serde_json::json!([digest::hex(old), new.map(|new| digest::hex(&new))]);
-        first.code.is_none()
-            && first.words == "done"
-            && Some(first.index) <= index
-            && operation.body["replaces"] == keys
-    })
 }
 
 /// Describes how the request or response of an acknowledged operation differs from the log.

@@ -203,9 +203,7 @@ impl Client {
                 .and_then(|response| response.body["error"]["retry_after"].as_u64());
             response = result.ok().filter(is_definite);
             if let Some(first) = &response {
-                // A late signature of a replacement isn't logged, so no response is stored for it.
-                let may_be_late = replacement(action).is_some() && first.body["pending"].is_null();
-                if first.status == 200 && self.chance(5) && !may_be_late {
+                if first.status == 200 && self.chance(5) {
                     self.repeat(&name, &body, first).await;
                 }
                 break;
@@ -218,7 +216,7 @@ impl Client {
             key: name,
             keyed: true,
             action: SUBMIT.to_owned(),
-            body: json!({"signer": hex::encode(public(key).0), "replaces": replacement(action)}),
+            body: json!({"signer": hex::encode(public(key).0)}),
             settles: reported(action),
             asked,
             ended: self.moment(),
@@ -287,14 +285,6 @@ impl Client {
             again: comparable(&again),
         });
     }
-}
-
-/// The old and the new key of a replacement, in hexadecimal.
-fn replacement(action: &Action) -> Option<Value> {
-    let Action::ReplaceKey { old, new } = action else {
-        return None;
-    };
-    Some(json!([hex::encode(old.0), new.map(|new| hex::encode(new.0))]))
 }
 
 fn reported(action: &Action) -> Vec<Reported> {

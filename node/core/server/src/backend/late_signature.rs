@@ -4,7 +4,7 @@
 //! reversed the action, a single one of them could complete that request. The ledger prevents this for some actions, and must keep
 //! applying old logs unchanged, so the leader does it for the others. It takes them one at a time, like membership changes.
 
-use ledger::{Action, Envelope, Ledger, Outcome, PublicKey, Refusal};
+use ledger::{Action, Envelope, Ledger, Outcome, Refusal};
 
 /// Who recognises that an action is already in force.
 enum Guard<'a> {
@@ -60,17 +60,19 @@ fn guard(action: &Action) -> Guard<'_> {
             votes.then_some(Outcome::Node { index })
         }),
         Action::RevokeNode { node } => leader(move |ledger, index| {
-            let is_removed = ledger.members().removed.contains(node);
-            is_removed.then_some(Outcome::Node { index })
+            if ledger.members().removed.contains(node) {
+                return Some(Outcome::Node { index });
+            }
+            // A request with a mistyped id would count against a node that gets this id later.
+            (!ledger.node_keys().contains_key(node)).then(|| Refusal::UnknownNode { node: *node }.into())
         }),
         Action::ReplaceKey { old, new } => leader(move |ledger, index| {
             let is_revoked = ledger.access().revoked().contains(old);
-            is_revoked.then(
-                || match new.is_none_or(|new| new != *old && has_had_rights(ledger, &new)) {
-                    true => Outcome::Access { index },
-                    false => Refusal::UnknownKey {}.into(),
-                },
-            )
+            is_revoked.then(|| match new {
+                None => Outcome::Access { index },
+                // The ledger doesn't record which key succeeded which, so the rights may have gone to another.
+                Some(_) => Refusal::UnknownKey {}.into(),
+            })
         }),
         Action::Grant { .. }
         | Action::Revoke { .. }
@@ -114,12 +116,6 @@ fn guard(action: &Action) -> Guard<'_> {
         | Action::SuspendMembers { .. }
         | Action::SetOrders { .. } => Guard::Needless,
     }
-}
-
-/// The ledger doesn't record which key succeeded which, so this is all that can be said of a successor.
-fn has_had_rights(ledger: &Ledger, key: &PublicKey) -> bool {
-    let access = ledger.access();
-    access.admins().contains(key) || access.has_grants(key) || access.revoked().contains(key)
 }
 
 /// Whether the leader must check the signatures of this action in a jointly founded cluster.
