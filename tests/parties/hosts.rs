@@ -6,6 +6,10 @@ use std::process::{Child, Stdio};
 
 use local_cluster::free_address;
 use serde_json::Value;
+use server::base::seams::{Clock as _, SystemClock};
+use server::keys::identity::card::Card;
+use server::keys::identity::host_certificate::HostCertificate;
+use server::keys::identity::{key_x, public};
 
 use crate::common::cluster::SOON;
 use crate::common::eventually;
@@ -78,9 +82,8 @@ fn refused(party: &Party, arguments: &[&str], code: i32, expected: &str) {
     assert!(files() == before, "{arguments:?} changed a file");
 }
 
-/// Waits until the party's node has the statuses of exactly these nodes.
-#[track_caller]
-fn compares(party: &Party, expected: &[u64]) {
+/// What the party's own node knows of all nodes.
+fn survey(party: &Party) -> Option<Value> {
     let file = server::base::config::Cluster::read(&party.dir.join("cluster.toml")).expect("valid");
     let api = &file.node(party.id).expect("listed").api;
     let call = [
@@ -91,10 +94,16 @@ fn compares(party: &Party, expected: &[u64]) {
         "--ca",
         "certificates.pem",
         "--key",
-        "data/admin.key",
+        "../coop/data/admin.key",
     ];
+    serde_json::from_str(&party.run(&call).1).ok()
+}
+
+/// Waits until the party's node has the statuses of exactly these nodes.
+#[track_caller]
+fn compares(party: &Party, expected: &[u64]) {
     eventually("the node compares itself with the others", SOON, || {
-        let survey: Value = serde_json::from_str(&party.run(&call).1).ok()?;
+        let survey = survey(party)?;
         let nodes = survey["nodes"]
             .as_array()?
             .iter()
@@ -172,17 +181,47 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
         "include a founder's card",
     );
 
+    // The mill drops the certificate of node 1, whose card its running node was started with.
+    let path = mill.dir.join("certificates.pem");
+    let bundle = fs::read_to_string(&path).expect("the bundle");
+    fs::write(&path, &bundle[bundle.find("# node 2").expect("listed")..]).expect("written");
+
     // The factory's node moves to other ports, with a new certificate.
     drop(nodes.remove(1));
     make_card(factory, "factory", &["--renew"]);
     nodes.push(Running::start(factory, &[]));
-    for party in [coop, grid, &mill] {
+    // Its own file already has the new address, and its signature counts all the same.
+    assert!(factory.ok(&add(CARDS[1], "2")).contains("1 more admin"));
+    assert!(coop.ok(&add(CARDS[1], "2")).contains("Node 2 is registered at"));
+    for party in [grid, &mill] {
         party.ok(&add(CARDS[1], "2"));
     }
     compares(coop, &[1, 2, 3, 4]);
 
+    // Once the mill's node reaches the factory, it has read its files. Certificates are checked only for a new connection.
+    eventually("the mill reaches the factory", SOON, || {
+        survey(&mill)?["nodes"][1]["status"].is_object().then_some(())
+    });
+    drop(nodes.remove(0));
+    nodes.push(Running::start(coop, &[]));
+    eventually("the mill refuses the certificate of node 1", SOON, || {
+        survey(&mill)?["nodes"][0]
+            .to_string()
+            .contains("not trusted")
+            .then_some(())
+    });
+    compares(coop, &[1, 2, 3, 4]);
+    let (code, _, error) = mill.run(&add(CARDS[0], "1"));
+    assert!(code == 0 && error.contains("Nothing was signed"), "{error}");
+
     for party in [coop, factory, &mill] {
-        party.ok(&["member", "remove", "--id", "3"]);
+        let (code, _, error) = party.run(&["member", "remove", "--id", "3"]);
+        let is_pending = party.id == coop.id;
+        assert_eq!(
+            (code, error.contains("restore it with")),
+            (0, is_pending),
+            "{error}"
+        );
         let bundle = fs::read_to_string(party.dir.join("certificates.pem")).expect("the bundle");
         assert!(!bundle.contains("# node 3") && bundle.matches("BEGIN").count() == 3);
     }
@@ -207,6 +246,72 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
 }
 
 #[test]
+fn a_node_joins_with_the_ca_of_its_flag_or_its_file_and_keeps_it() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let coop = Party::new(dir.path().join("coop"), 1);
+    let (api, peer) = (
+        format!("https://{}", coop.api),
+        free_address().expect("a free port"),
+    );
+    let card = coop.ok(&["keys", "card", "--name", "coop", "--api", &api, "--peer", &peer]);
+    fs::write(coop.dir.join(CARDS[0]), card).expect("the card");
+    coop.ok(&["keys", "genesis", CARDS[0]]);
+    // The founder serves a certificate that is not in its card.
+    let own = HostCertificate::generate(&api, SystemClock.now()).expect("a certificate");
+    fs::write(dir.path().join("ca.pem"), own.certificate.pem()).expect("written");
+    own.store(&coop.dir.join("data")).expect("stored");
+    let file = fs::read_to_string(coop.dir.join("cluster.toml")).expect("the cluster file");
+    let _founder = Running::start(&coop, &[]);
+    let (fingerprint, ca) = (coop.genesis().cluster().to_string(), ["--ca", "../ca.pem"]);
+    let join = ["--join", CARDS[0], "--fingerprint", &fingerprint];
+    eventually("the founder leads", SOON, || {
+        coop.run(&[&["member", "list"], &ca[..]].concat())
+            .1
+            .contains("leads")
+            .then_some(())
+    });
+
+    let (_, out, _) = coop.run(&["status"]);
+    assert!(
+        out.contains(&format!("No status from {api}: the certificate's issuer")),
+        "{out}"
+    );
+
+    for (name, id, flags) in [("mill", 2, &ca[..]), ("dairy", 3, &[])] {
+        let party = with_card(dir.path(), name, id);
+        let card = fs::read_to_string(dir.path().join(format!("{name}.card"))).expect("the card");
+        let card = Card::parse(&card).expect("valid");
+        let (number, key) = (id.to_string(), key_x(&card.node_key));
+        coop.ok(&[
+            &[
+                "member", "add", "--id", &number, "--peer", &card.peer, "--key", &key,
+            ],
+            &ca[..],
+        ]
+        .concat());
+        if flags.is_empty() {
+            fs::copy(dir.path().join("ca.pem"), party.dir.join("ca.pem")).expect("copied");
+            fs::write(
+                party.dir.join("cluster.toml"),
+                format!("{file}[tls]\nca = 'ca.pem'\n"),
+            )
+            .expect("written");
+        }
+        let node = Running::start(&party, &[&join[..], flags].concat());
+        eventually("the node has joined", SOON, || {
+            party
+                .dir
+                .join(format!("data/node-{id}/node.key"))
+                .exists()
+                .then_some(())
+        });
+        // With its own node stopped, the party's commands must reach the founder.
+        drop(node);
+        assert!(party.ok(&["member", "list"]).contains(&format!("{id}  learner")));
+    }
+}
+
+#[test]
 fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
     let dir = tempfile::tempdir().expect("a directory");
     let party = Party::new(dir.path().join("coop"), 1);
@@ -227,6 +332,8 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
             .contains("set bind_peer")
     );
 
+    let first = card(&["--host", "127.0.0.1"]);
+    assert_eq!((first.0, card(&["--host", "127.0.0.1"]).1), (0, first.1));
     make_card(&party, "stale", &[]);
     make_card(&party, "coop", &["--renew"]);
     refused(&party, &["node"], 2, "has no id yet");
@@ -260,8 +367,7 @@ fn status_names_a_wrong_node_key_before_and_after_the_first_election() {
     let mut parties = Parties::found("");
     let grid = &parties.all[2];
     fs::remove_file(grid.dir.join("data/node-3/node.key")).expect("removed");
-    let key =
-        server::keys::identity::key_x(&server::keys::identity::public(&grid.key("data/node-3/node.key")));
+    let key = key_x(&public(&grid.key("data/node-3/node.key")));
     let (_, _, error) = grid.run(&["member", "list"]);
     assert!(
         error.contains("connection refused") && !error.contains("gridseal up"),

@@ -149,10 +149,13 @@ impl MakeCard {
         keys: [&SigningKey; 2],
         certificate: Option<&HostCertificate>,
     ) -> Result<String, Failure> {
+        // The fingerprint covers a card's time, so a repeated command must print the card that the others may already have.
+        let earlier = cards::read(&cards::own_card_path(&self.data)).ok();
+        let earlier = earlier.filter(|earlier| earlier.certificate.as_ref() == certificate);
         Card::issue_with_certificate(
             &self.name,
             (api, peer),
-            SystemClock.now(),
+            earlier.map_or_else(|| SystemClock.now(), |earlier| earlier.card.created),
             keys,
             self.rules,
             certificate,
@@ -197,7 +200,7 @@ impl MakeCard {
             own.id
         );
         if (&own.api, &own.peer) != (&signed.card.api, &signed.card.peer) {
-            steps += "\nThe node's addresses have changed, so restart it.";
+            steps += "\nThe node's addresses have changed, so restart it. A majority of the admins, which may include you, must run that command.";
         }
         Ok((files, steps))
     }

@@ -17,7 +17,7 @@ use protocol::response::books::write::Pending;
 use server::backend::ChangeRefusal;
 use server::base::seams::{Clock as _, SystemClock};
 use server::keys::identity::{self, key_x};
-use server::outln;
+use server::{errln, outln};
 
 pub(super) async fn add(
     client: &Client,
@@ -78,23 +78,31 @@ pub(super) async fn add(
     files.put(id, &signed, if is_founder { "" } else { "genesis = false\n" })?;
     cards::warn_of_addresses(&signed, others());
 
-    // A card with only a new certificate needs no signature. A founder's address is in the log only if it has moved.
-    let known_peer =
-        member.and_then(|member| member.peer.as_ref().or(listed.node(id).map(|node| &node.peer)));
-    let (is_registered, mut responses) = (known_peer == Some(&card.peer), Vec::new());
-    let is_admin = is_admin(client, &data).await?;
-    if !is_admin && !is_registered {
+    // A founder's first address isn't in the log, and this party's file can't show that the others have the same one. So an admin
+    // signs it even if only the certificate seems to be new.
+    let is_registered = member.is_some_and(|member| member.peer.as_ref() == Some(&card.peer));
+    let seems_unmoved = member.is_some_and(|member| member.peer.is_none())
+        && listed.node(id).is_some_and(|node| node.peer == card.peer);
+    let (is_admin, mut responses) = (is_admin(client, &data).await?, Vec::new());
+    if !is_admin && !is_registered && !seems_unmoved {
         return Err(Failure::Refused(format!(
             "{} is not an admin's key, so this command only updates your files; repeat it once the admins have added node {id}",
             identity::admin_key_path(&data).display()
         )));
     }
-    if !is_registered {
+    if is_admin && !is_registered {
         let (key, peer) = (card.node_key, Some(card.peer.clone()));
         responses.push(admin::submit(client, &data, Action::RegisterNode { node: id, key, peer }).await?);
     }
     files.write()?;
-    if is_admin && !status.voters.contains(&id) {
+    if !is_admin && !is_registered {
+        errln!(
+            "Nothing was signed, because {} is not an admin's key. If node {id} has moved, a majority of the admins must run this command.",
+            identity::admin_key_path(&data).display()
+        );
+    }
+    let is_voter = status.voters.contains(&id);
+    if is_admin && !is_voter {
         let promoted = admin::submit(client, &data, Action::PromoteNode { node: id }).await;
         responses.push(promoted.map_err(|failure| match failure {
             Failure::Refused(why) => Failure::Refused(format!(
@@ -117,6 +125,10 @@ pub(super) async fn add(
     );
     let next = match missing {
         0 if responses.is_empty() => return Ok(()),
+        0 if is_voter => format!("Node {id} is registered at {}.", card.peer),
+        _ if is_voter => format!(
+            "Its address is signed, but not registered yet: {missing} more admin(s) must run the same command."
+        ),
         0 => format!(
             "Node {id} is a member, and votes once it runs and has caught up. Its party starts it with the members' cards:\n  gridseal node \
              --join CARD... --fingerprint {fingerprint}"

@@ -36,6 +36,8 @@ pub(super) struct Join {
     /// The cluster's fingerprint, as a member told you by phone or in person. `gridseal keys show` prints it.
     #[arg(long, num_args = 1.., requires = "cards")]
     fingerprint: Vec<String>,
+    #[arg(from_global)]
+    ca: Option<PathBuf>,
 }
 
 /// The name under which the cards' certificates are trusted while joining.
@@ -105,7 +107,10 @@ impl Join {
             .iter()
             .find(|(_, card)| ***card == own.1)
             .map_or(0, |(id, _)| *id);
-        let files = files(cluster_path(place), &genesis, status, &members)?;
+        let mut files = files(cluster_path(place), &genesis, status, &members)?;
+        if let Some(ca) = &self.ca {
+            files.trust(&String::from_utf8_lossy(&std::fs::read(ca).map_err(at(ca))?))?;
+        }
 
         files.write()?;
         if !identity::genesis_path(data).exists() {

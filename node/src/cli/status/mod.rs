@@ -22,6 +22,7 @@ use self::problems::Problem;
 use super::support::poll::Poll;
 use super::support::{certificate, client, cluster_file, leader};
 use super::{Failure, text};
+use server::base::config::split_scheme;
 use server::outln;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
@@ -114,7 +115,10 @@ impl Status {
             {
                 outln!("Node {node} isn't ready: {}.", text::printable(&why));
             }
-            for text in reports.iter().filter_map(Report::unreadable) {
+            for text in reports
+                .iter()
+                .filter_map(|report| report.unreadable().or_else(|| report.https_failure()))
+            {
                 outln!("{text}");
             }
             for problem in &problems {
@@ -368,6 +372,16 @@ impl Report {
             "A node's status is unknown ({}): check the address, and use a build that is at least as new as the node's.",
             text::printable(why)
         ))
+    }
+
+    /// Why a node gave no answer over HTTPS. The table can't tell a refused certificate from a node that is down.
+    fn https_failure(&self) -> Option<String> {
+        let why = self
+            .status
+            .as_ref()
+            .err()
+            .filter(|_| split_scheme(&self.address).0)?;
+        Some(format!("No status from {}.", text::printable(why)))
     }
 
     /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains that, only its alarms remain.

@@ -17,6 +17,9 @@ use server::keys::identity::card::SignedCard;
 
 /// The name of the bundle, unless the cluster file names another as `tls.ca`.
 const BUNDLE: &str = "certificates.pem";
+/// The line above a certificate that doesn't come from a card.
+const CA_LABEL: &str = "# from --ca\n";
+const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
 /// A table of the cluster file, with the positions of its header and its values.
@@ -132,22 +135,52 @@ impl MemberFiles {
         self.cluster().map(|_| true)
     }
 
+    /// Adds the certificates of a PEM file to the bundle, without any private key that it holds. Those of cards are left out, because
+    /// they must not outlast their nodes.
+    pub(in crate::cli) fn trust(&mut self, pem_file: &str) -> Result<(), Failure> {
+        for block in pem_file.split_inclusive(END).filter(|block| block.ends_with(END)) {
+            let Some(start) = block.rfind(BEGIN) else { continue };
+            let (above, pem) = block.split_at(start);
+            let is_from_card = above
+                .trim()
+                .strip_prefix("# node ")
+                .is_some_and(|id| id.parse::<NodeId>().is_ok());
+            if !is_from_card && !self.read_bundle()?.1.contains(pem) {
+                self.edit_bundle(None, &format!("{CA_LABEL}{pem}\n"))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces or drops the certificate that follows the line `# node ID` in the bundle.
     fn set_certificate(&mut self, id: NodeId, pem: Option<&str>) -> Result<(), Failure> {
-        let layout = self.layout()?;
-        let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
-        let path = self.path.with_file_name(named.unwrap_or(BUNDLE));
-        let mut bundle = match (&self.bundle, named) {
-            (Some((_, text)), _) => text.clone(),
-            (None, Some(_)) => fs::read_to_string(&path).map_err(at(&path))?,
-            (None, None) => String::new(),
-        };
+        let (_, bundle) = self.read_bundle()?;
         let label = format!("# node {id}\n");
         let old = format!("\n{bundle}").find(&format!("\n{label}"));
         let old = old.and_then(|start| Some(whole_lines(&bundle, start..start + bundle[start..].find(END)?)));
         if old.is_none() && pem.is_none() {
             return Ok(());
         }
+        self.edit_bundle(old, &pem.map(|pem| label + pem).unwrap_or_default())
+    }
+
+    /// The bundle's path and text, with the changes so far.
+    fn read_bundle(&self) -> Result<(PathBuf, String), Failure> {
+        let layout = self.layout()?;
+        let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
+        let path = self.path.with_file_name(named.unwrap_or(BUNDLE));
+        let text = match (&self.bundle, named) {
+            (Some((_, text)), _) => text.clone(),
+            (None, Some(_)) => fs::read_to_string(&path).map_err(at(&path))?,
+            (None, None) => String::new(),
+        };
+        Ok((path, text))
+    }
+
+    /// Puts an entry in the place of `old`, or else at the end, and keeps `tls.ca` in step.
+    fn edit_bundle(&mut self, old: Option<Range<usize>>, entry: &str) -> Result<(), Failure> {
+        let (layout, (path, mut bundle)) = (self.layout()?, self.read_bundle()?);
+        let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
         if named.is_some_and(|name| Path::new(name).is_absolute()) {
             return Err(at(&self.path)(format!(
                 "tls.ca names {}, which other programs may use; name a copy beside the cluster file instead, and try again",
@@ -155,9 +188,10 @@ impl MemberFiles {
             )));
         }
         // A bundle that an earlier attempt left behind is replaced.
-        if named.is_none()
-            && fs::read(&path).is_ok_and(|found| !found.is_empty() && !found.starts_with(b"# node "))
-        {
+        let is_ours = |found: &[u8]| {
+            found.is_empty() || found.starts_with(b"# node ") || found.starts_with(CA_LABEL.as_bytes())
+        };
+        if named.is_none() && fs::read(&path).is_ok_and(|found| !is_ours(&found)) {
             return Err(at(&path)(
                 "exists; move it away, or name it as tls.ca in the cluster file",
             ));
@@ -165,8 +199,7 @@ impl MemberFiles {
         if !bundle.is_empty() && !bundle.ends_with('\n') {
             bundle.push('\n');
         }
-        let entry = pem.map(|pem| label + pem).unwrap_or_default();
-        bundle.replace_range(old.unwrap_or(bundle.len()..bundle.len()), &entry);
+        bundle.replace_range(old.unwrap_or(bundle.len()..bundle.len()), entry);
 
         let line = format!("ca = \"{BUNDLE}\"\n");
         match (&layout.tls, layout.ca()) {
@@ -329,6 +362,18 @@ mod tests {
             assert_eq!(Cluster::read(&file).expect("valid").nodes.len(), 1);
             assert_eq!(Tls::read(&file).expect("valid").ca.is_some(), !bundle.is_empty());
         }
+    }
+
+    #[test]
+    fn a_ca_is_kept_once_without_its_key_or_the_certificates_of_cards() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("c.toml");
+        fs::write(&file, ONE).expect("written");
+        let [ca, mill] = ["ca", "mill"].map(|host| card(host).certificate.expect("a certificate").pem());
+        let given = format!("a private key\n{ca}# node 4\n{mill}{ca}another key\n");
+        let [_, trusted] = change(&file, |files| files.trust(&given)).expect("added");
+        assert_eq!(trusted, format!("{CA_LABEL}{ca}"));
+        assert_eq!(Tls::read(&file).expect("valid").ca, Some(dir.path().join(BUNDLE)));
     }
 
     #[test]
