@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Args;
-use protocol::request::cluster;
+use protocol::request::{asset, cluster};
 use protocol::response::node::status::Status;
 
 use super::progress::Progress;
-use super::support::epoch_list::EpochList;
 use super::support::period::PeriodOptions;
+use super::support::sealing::EpochList;
 use super::support::{client, held, sealing};
 use super::{Failure, text};
 use server::client::{ApiRequest, Client};
@@ -44,6 +44,10 @@ impl Command {
         let client = self.connection.connect(PATIENCE).await?;
         let (epochs, key) = (self.ended_epochs(&client).await?, client::random_key()?);
         let due = without_up_to_date(&client, &epochs).await?;
+        if let Some(under) = self.under.as_deref().filter(|_| due.is_empty()) {
+            // No request to seal will expose a mistyped asset.
+            client.fetch(0, &asset::Get::new(under)).await?;
+        }
         let progress = Progress::new("epochs", due.len() as u64);
         let (mut rest, mut changed, mut held, mut first_held) = (&due[..], 0, 0, None);
         while let Some(first) = rest.first() {

@@ -8,8 +8,8 @@ use protocol::response::books::epoch::EpochSummary;
 
 use super::super::Failure;
 use super::super::progress::Progress;
-use crate::cli::support::epoch_list::EpochList;
 use crate::cli::support::poll::Poll;
+use crate::cli::support::sealing::EpochList;
 use server::client::Client;
 
 const PAUSE: Duration = Duration::from_millis(250);

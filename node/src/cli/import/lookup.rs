@@ -18,7 +18,7 @@ use protocol::response::books::statement::{Booking, MeteredEpoch};
 
 use super::super::{Failure, text};
 use super::window::{Entry, Window, tidy};
-use crate::cli::support::epoch_list::EpochList;
+use crate::cli::support::sealing::EpochList;
 use server::client::{ApiRequest, Client};
 
 /// Requests at once.

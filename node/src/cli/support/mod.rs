@@ -7,7 +7,6 @@ pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod disk_source;
 pub(super) mod epoch_clock;
-pub(super) mod epoch_list;
 pub(super) mod fixed_settings;
 pub(super) mod held;
 pub(super) mod input_limit;

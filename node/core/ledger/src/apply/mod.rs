@@ -4,7 +4,6 @@
 //! outcome, and so is an undecodable entry ([`Ledger::apply_raw`]).
 
 mod access;
-mod affected_epochs;
 mod agreement;
 mod allowance;
 mod asset;

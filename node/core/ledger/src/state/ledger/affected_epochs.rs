@@ -27,7 +27,7 @@ struct Activity {
 
 impl Ledger {
     /// Forgets that epochs need no seal, unless the current entry's changes can't affect them. A batch thus costs one search.
-    pub(super) fn doubt_affected_epochs(&mut self) {
+    pub(crate) fn doubt_affected_epochs(&mut self) {
         let Changes { epochs, assets } = std::mem::take(&mut self.seal_progress.changes);
         if epochs.is_empty() {
             return;
