@@ -148,6 +148,12 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
 fn gate_history_stays_up_to_date_after_a_contract_of_others_and_a_restart() {
     let mut node = Node::with_history();
     assert!(!node.seals_again("0 of 200"));
+    let first = FIRST.to_string();
+    for (under, expected) in [("seller", 0), ("sellre", 1)] {
+        let arguments = ["seal", "--from", &first, "--to", &first, "--under", under];
+        let (code, out, _) = node.observe(&arguments, |body| (200, body));
+        assert_eq!(code, expected, "{out}");
+    }
     let terms = json!({"assetId": "barn", "partnerId": "dairy", "direction": "to", "delivery": "matched", "energy": 9});
     node.0.ok(1, "contract.add", &terms);
     assert!(!node.seals_again("0 of 200"));

@@ -219,6 +219,8 @@ fn random_line() -> impl Strategy<Value = String> {
         "shared share=600000",
         "as_available",
         "matched prio=0",
+        "matched total=50",
+        "firm total=50",
     ]);
     (0..20, asset(), asset(), contract, delivery, ALL, -100..100_i32).prop_map(
         |(kind, a, b, id, delivery, at, wh)| {
@@ -266,6 +268,12 @@ proptest! {
                 let known = cluster.ledger.checked_epochs();
                 cluster.ledger = restored(&cluster.ledger);
                 prop_assert!(known.is_none_or(|known| cluster.ledger.adopt_checked_epochs(&known)));
+            }
+            // A restored ledger skips nothing, so it lists every empty epoch in which a firm contract may be due.
+            let firm = Vec::from_iter(cluster.ledger.firm_epochs(ALL, None));
+            for epoch in restored(&cluster.ledger).firm_epochs(ALL, None) {
+                let is_known = firm.contains(&epoch) || cluster.ledger.is_held(epoch);
+                prop_assert!(is_known || !needs_seal(&cluster.ledger, epoch), "epoch {epoch} after {lines:?}");
             }
             let listed = cluster.ledger.unchecked_epochs(ALL);
             // Only epochs with statements are listed.

@@ -12,7 +12,8 @@ use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::state::ledger::Ledger;
 use crate::state::seal_progress::Changes;
 
-/// The maximum number of passes over the contracts, and of assets to look up in each epoch. They bound the work of an entry.
+/// The maximum numbers of contracts, of passes over them, and of assets to look up in each epoch. They bound the work of an entry.
+const MOST_CONTRACTS: usize = 10_000;
 const MOST_PASSES: usize = 8;
 const MOST_BOOKED: usize = 64;
 
@@ -40,7 +41,7 @@ impl Ledger {
         self.seal_progress.checked.subtract(&affected);
     }
 
-    /// Searches the components of these assets, by the rules and contracts of all epochs. `None` if they are too large.
+    /// Searches the components of these assets, by the rules and contracts of all epochs. `None` if that is too much work.
     fn activity_around(&self, mut found: Vec<Handle>) -> Option<Activity> {
         let (mut activity, mut is_member) = (Activity::default(), vec![false; self.assets.records().len()]);
         for _ in 0..MOST_PASSES {
@@ -58,7 +59,10 @@ impl Ledger {
                 found.extend(rules.into_iter().flat_map(|(links, _)| links.upstreams()));
                 found.extend(&self.assets.get(asset).downstream);
             }
-            for record in self.contracts.ppas() {
+            for (seen, record) in self.contracts.ppas().enumerate() {
+                if seen == MOST_CONTRACTS {
+                    return None;
+                }
                 match record.sides().map(|side| is_member[side as usize]) {
                     [true, false] | [false, true] => found.extend(record.sides()),
                     [true, true] if record.is_firm() => {
