@@ -36,9 +36,14 @@ fn targets() -> impl Iterator<Item = (String, String)> {
         })
 }
 
-/// Returns the directives, plus their equivalents for the current module paths.
+/// Returns the directives, plus their equivalents for the current module paths. Targets that they don't cover still log warnings,
+/// because a mistyped level is read as a target, and would otherwise silence the node.
 pub(super) fn translate(directives: &str) -> String {
     let mut given: Vec<String> = directives.split(',').map(str::to_owned).collect();
+    let has_level = given
+        .iter()
+        .any(|one| one.parse::<tracing::level_filters::LevelFilter>().is_ok());
+    let fallback = (!has_level).then(|| "warn,openraft=error".to_owned());
     // The library re-exports the server's modules, so `gridseal::MODULE` also means `gridseal_server::MODULE`.
     let re_exported = directives
         .split(',')
@@ -53,9 +58,9 @@ pub(super) fn translate(directives: &str) -> String {
     }
     // Of two directives for one target the later wins: the more specific old path, and a current path over any old one.
     moved.sort_by_key(|(specificity, _)| *specificity);
-    let all: Vec<String> = moved
+    let all: Vec<String> = fallback
         .into_iter()
-        .map(|(_, directive)| directive)
+        .chain(moved.into_iter().map(|(_, directive)| directive))
         .chain(given)
         .collect();
     all.join(",")
@@ -99,6 +104,13 @@ mod tests {
             "raft::transport::reachability"
         ));
         assert!(!logs!("debug,raft::fault=off", "raft::fatal"));
+    }
+
+    #[test]
+    fn only_a_level_turns_the_warnings_off() {
+        assert_eq!(translate("debgu"), "warn,openraft=error,debgu");
+        assert_eq!(translate("off"), "off");
+        assert!(logs!("openraft=debug", "openraft::core"));
     }
 
     #[test]
