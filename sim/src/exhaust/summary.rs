@@ -203,14 +203,14 @@ impl Summary<'_> {
             let kinds = [
                 (
                     self.runs.len() - one_way - faulty,
-                    "with links that work both ways or not at all",
+                    "had links that work both ways or not at all",
                 ),
-                (one_way, "with one-way links"),
-                (faulty, "with a faulty node"),
+                (one_way, "had one-way links"),
+                (faulty, "had a faulty node"),
             ];
             let kinds = kinds.iter().filter(|(count, _)| *count > 0);
             let kinds = kinds.map(|(count, kind)| format!("{count} {kind}"));
-            notes.push(format!("There were {}.", checkers::wording::list(kinds)));
+            notes.push(format!("Of the topologies, {}.", checkers::wording::list(kinds)));
         }
         let degraded = count(|topology| topology.fault.is_some_and(|(fault, _)| fault.is_degraded()));
         if degraded > 0 && end_ms - start_ms < self.template.degraded_ms() {

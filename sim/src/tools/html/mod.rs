@@ -61,7 +61,8 @@ pub(crate) fn page_with(
         escaped(&assessment.summary()),
         case.seed,
         case.nodes,
-        case.clients,
+        // Each node has a probe, which is a client too.
+        case.clients + case.mix.probes_from_ms.map_or(0, |_| case.nodes),
         report.virtual_s,
         report.events,
         report.trace.get(..16).unwrap_or(&report.trace)
