@@ -14,6 +14,7 @@ mod common;
 mod consent;
 mod empty_blocks;
 mod generations;
+mod hashing;
 mod marked_totals;
 mod market;
 mod preparation;
