@@ -17,6 +17,7 @@ use super::wording::say;
 use crate::cli::Failure;
 use crate::cli::support::client::{Connection, random_key};
 use crate::cli::support::epoch_clock::EpochClock;
+use crate::cli::support::ppas;
 use crate::cli::support::program_name::quoted;
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
 use server::keys::identity::key_x;
@@ -133,11 +134,8 @@ impl<'a> Session<'a> {
     }
 
     pub(super) async fn find(&self, id: &str) -> Result<Option<Ppa>, Failure> {
-        Ok(self
-            .client
-            .fetch(0, &contract::History::new().contract_id(id))
-            .await?
-            .pop())
+        let request = contract::History::new().contract_id(id);
+        Ok(ppas::read(&self.client, &request).await?.pop())
     }
 
     /// The PPA that a command changes.
