@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
+use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
 use crate::disk::{Disk, rewrite_dir};
@@ -111,13 +113,23 @@ impl DiskPins {
         let Some((_, peer_disk)) = pins.find(|(pinned, _)| *pinned == peer) else {
             return Ok(None);
         };
-        self.disk.sync_dir(DIR).await?;
+        self.sync().await?;
         Ok(Some(peer_disk))
     }
 
     async fn pin(&self, path: &str) -> io::Result<()> {
         self.disk.open(path, true).await?;
-        self.disk.sync_dir(DIR).await
+        self.sync().await
+    }
+
+    /// Syncs the pins. A failure stops the node even if the handshake has timed out meanwhile, because a later sync wouldn't report it.
+    async fn sync(&self) -> io::Result<()> {
+        let (disk, faults) = (Arc::clone(&self.disk), self.faults.clone());
+        let sync = async move { disk.sync_dir(DIR).await.inspect_err(|error| faults.disk(error)) };
+        let mut unfinished = FinishOnDrop(None);
+        let result = unfinished.0.insert(Box::pin(sync)).await;
+        unfinished.0 = None;
+        result
     }
 
     /// Adds a peer's pin to the manifest, from which it is restored if it gets lost.
@@ -145,6 +157,17 @@ impl DiskPins {
     }
 }
 
+/// Lets an operation finish in a task of its own if its caller is cancelled.
+struct FinishOnDrop(Option<BoxFuture<'static, io::Result<()>>>);
+
+impl Drop for FinishOnDrop {
+    fn drop(&mut self) {
+        if let (Some(operation), Ok(runtime)) = (self.0.take(), Handle::try_current()) {
+            runtime.spawn(operation);
+        }
+    }
+}
+
 fn path(peer: u64, peer_disk: u128) -> String {
     format!("{DIR}/{peer:016x}-{peer_disk:032x}")
 }
@@ -164,12 +187,26 @@ fn parse(name: &str) -> Option<(u64, u128)> {
 #[cfg(test)]
 mod tests {
     use std::task::{Context, Waker};
+    use std::time::Duration;
+
+    use tokio::time::timeout;
 
     use super::*;
-    use crate::testing::{Keep, MemoryDisk};
+    use crate::testing::{Failure, Keep, MemoryDisk};
 
     async fn open(disk: &MemoryDisk) -> io::Result<DiskPins> {
         DiskPins::open(Arc::new(disk.clone()), FatalReporter::new()).await
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_sync_that_fails_after_its_handshake_has_timed_out_is_fatal() {
+        let (disk, second) = (MemoryDisk::default(), Duration::from_secs(1));
+        let pins = open(&disk).await.expect("an empty disk");
+        disk.hold(Some(DIR));
+        assert!(timeout(second, pins.sync()).await.is_err(), "the disk hangs");
+        disk.fail_at(disk.operations() + 1, Failure::Error);
+        disk.hold(None);
+        timeout(second, pins.faults.any()).await.expect("a fatal error");
     }
 
     /// A handshake may time out while a slow disk writes the pin.
