@@ -34,6 +34,7 @@ use crate::env::host::Host;
 use crate::env::world::World;
 use crate::harness::cluster::{ClusterView, Shared};
 use crate::harness::product::Product;
+use crate::support::rng::PerMillion;
 use crate::support::trace;
 use crate::workload::roster;
 
@@ -627,7 +628,13 @@ impl Observer {
         );
         self.watch.complain(now, "time", violation);
         let leading = self.leading(cluster_view, statuses, clocks);
-        let violation = self.pace.look(now, leading);
+        // If all of its syncs are slow, a leader may wait many seconds for its archive before it applies an entry with the right time.
+        let is_prompt = |leading: &Leading| {
+            let mut hosts = world.nodes().iter();
+            hosts
+                .any(|host| host.id() == leading.node && host.disk().faults().slow_sync != PerMillion::ALWAYS)
+        };
+        let violation = self.pace.look(now, leading.filter(is_prompt));
         self.watch.complain(now, "time", violation);
     }
 
