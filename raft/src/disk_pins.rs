@@ -189,6 +189,7 @@ mod tests {
     use std::task::{Context, Waker};
     use std::time::Duration;
 
+    use futures::FutureExt as _;
     use tokio::time::timeout;
 
     use super::*;
@@ -202,10 +203,8 @@ mod tests {
     async fn a_sync_that_fails_after_its_handshake_has_timed_out_is_fatal() {
         let (disk, second) = (MemoryDisk::default(), Duration::from_secs(1));
         let pins = open(&disk).await.expect("an empty disk");
-        disk.hold(Some(DIR));
-        assert!(timeout(second, pins.sync()).await.is_err(), "the disk hangs");
         disk.fail_at(disk.operations() + 1, Failure::Error);
-        disk.hold(None);
+        assert!(pins.sync().now_or_never().is_none(), "it is cancelled midway");
         timeout(second, pins.faults.any()).await.expect("a fatal error");
     }
 
