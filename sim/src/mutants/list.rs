@@ -82,7 +82,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(0, "handover-needs-the-leaders-links", &["majority progress"], "an undiallable leader hands over only if it reaches a majority without itself"),
     mutant(0, "successor-needs-all-links", &["certificate progress"], "a leader hands over only to a node that has all of its links and more"),
     mutant(0, "slow-votes-dropped", &["majority progress"], "a candidate stops waiting for a vote before a slow disk has stored it"),
-    mutant(0, "elections-overtaken", &["majority progress"], "nodes begin a new election while slow disks still store the votes of the last"),
+    mutant(0, "elections-overtaken", &[EXPECTATION, "majority progress"], "nodes begin a new election while slow disks still store the votes of the last"),
     mutant(0, "stalled-leader-stays", &["majority progress"], "a leader whose entries are lost keeps sending heartbeats"),
     mutant(0, "broken-link-unnamed", &[EXPECTATION], "a follower takes a broken link to the leader for a lost majority"),
     mutant(0, "wan-timed-as-lan", &[EXPECTATION], "distant sites use the timeouts of a local network"),
