@@ -60,7 +60,7 @@ fn read(cluster: &Cluster, meter: &str, reading: u64, epoch: u64) {
 }
 
 /// Waits until a node has an epoch in its archive.
-fn archived(cluster: &Cluster, id: u64, epoch: u64) {
+pub(crate) fn archived(cluster: &Cluster, id: u64, epoch: u64) {
     let archive = cluster.path(&format!("data/node-{id}/disk/archive"));
     let named = format!("{epoch:0>13}-");
     eventually(&format!("node {id} has archived epoch {epoch}"), SOON, || {

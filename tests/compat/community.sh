@@ -27,7 +27,10 @@ member = [
     { name = "First tenant", id = "3", meters = ["M_3"], until = "2024-05-31" },
     { name = "Second tenant", id = "4", meters = ["M_3"], from = "2024-06-01" },
 ]
-ppa = [{ seller = "Roof", buyer = "Shop", price = { series = "spot", plus = "2 ct" }, at_most = "0.1 kWh" }]
+ppa = [
+    { seller = "Roof", buyer = "Shop", price = { series = "spot", plus = "2 ct" }, at_most = "0.1 kWh" },
+    { seller = "Roof", buyer = "Second tenant", price = "9 ct", at_most = "0.05 kWh", priority = 0 },
+]
 sharing = { key = "dynamic", vat = true, price = "12 ct", at = [{ from = "2024-06-01", price = "supply-demand" }] }
 END
 first=$(date -d 2024-05-30T22:00Z +%s)

@@ -1,17 +1,22 @@
 //! What an earlier build handed to its users still verifies offline: cards, proofs, bills and certified study results.
 
 use std::fs;
+use std::path::PathBuf;
 
 use serde_json::Value;
 
-use super::{extract, fixtures};
+use super::{extract, fixtures, fixtures_since};
 use crate::common::parties::Party;
 
 /// Runs a check in a copy of each fixture's documents.
 fn with_documents(check: impl Fn(&Party)) {
-    for archive in fixtures("documents.tar.gz") {
+    with_archives(&fixtures("documents.tar.gz"), check);
+}
+
+fn with_archives(archives: &[PathBuf], check: impl Fn(&Party)) {
+    for archive in archives {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        extract(&archive, dir.path());
+        extract(archive, dir.path());
         check(&Party::new(dir.path().to_owned(), 0));
     }
 }
@@ -35,6 +40,47 @@ fn cards_give_the_same_genesis_and_fingerprint() {
         let fingerprint = format!("Fingerprint: {}", read(user, "fingerprint.txt"));
         assert!(out.contains(&fingerprint), "{fingerprint} is not in: {out}");
         assert_eq!(read(user, "data/genesis.json"), read(user, "genesis.json"));
+    });
+}
+
+#[test]
+fn cards_with_hosts_give_the_same_genesis_and_certificates() {
+    with_archives(&fixtures_since([0, 7, 0], "documents.tar.gz"), |user| {
+        let out = user.ok(&["keys", "genesis", "hosts/named.card", "hosts/numbered.card"]);
+        let fingerprint = format!("Fingerprint: {}", read(user, "hosts/fingerprint.txt"));
+        assert!(out.contains(&fingerprint), "{fingerprint} is not in: {out}");
+        assert_eq!(read(user, "data/genesis.json"), read(user, "hosts/genesis.json"));
+        assert_eq!(
+            read(user, "certificates.pem"),
+            read(user, "hosts/certificates.pem")
+        );
+    });
+}
+
+#[test]
+fn invoices_and_bills_with_versions_verify() {
+    with_archives(&fixtures_since([0, 7, 0], "documents.tar.gz"), |user| {
+        assert!(read(user, "repriced.proof.json").contains("gridseal-bill/5"));
+        for (name, since) in [
+            ("first", ""),
+            ("corrected", " --since first.proof.json"),
+            ("versions", ""),
+            ("repriced", " --since versions.proof.json"),
+        ] {
+            let files =
+                ["proof.json", "invoice.html", "txt", "csv", "html"].map(|kind| format!("{name}.{kind}"));
+            let verdict = verify(
+                user,
+                &format!("{}{since} --genesis genesis.json", files.join(" ")),
+                0,
+            );
+            assert_eq!(verdict["confirmed"], true, "{name}: {verdict}");
+        }
+        verify(user, "versions.proof.json printed.html --genesis genesis.json", 0);
+        verify(user, "repriced.proof.json printed.html --genesis genesis.json", 1);
+        let unfinished =
+            "unfinished/bill.proof.json unfinished/bill.invoice.html --genesis unfinished/genesis.json";
+        assert_eq!(verify(user, unfinished, 0)["final"], false);
     });
 }
 

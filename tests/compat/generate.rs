@@ -2,7 +2,7 @@
 //!
 //! Two founders; a third node joins, votes, signs and leaves; one key is replaced. Every kind of log entry is written before
 //! the last snapshot and again after it, so that a later build reads it from snapshots, from archived epochs and from the
-//! log. Finally the cluster adopts newer rules ([`adopted`]), and books an import and a study ([`imported`]).
+//! log. Finally the cluster adopts newer rules ([`adopted`]), books an import and a study ([`imported`]), and changes a PPA ([`versions`]).
 
 use std::path::Path;
 use std::process::Command;
@@ -10,7 +10,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::stored::{OPTIONS, responses};
-use super::{adopted, imported};
+use super::{adopted, imported, versions};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 
@@ -217,6 +217,7 @@ pub(crate) fn fixture(archive: &Path) {
     values(&cluster, 112, "second");
     adopted::go_on(&cluster);
     imported::go_on(&cluster);
+    versions::go_on(&cluster);
     cluster.certified(&[1, 2], 24);
 
     let told = responses(&cluster, 1);

@@ -6,8 +6,9 @@
 //!   every journal, seal and proof. Made by [`generate`].
 //! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
 //!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Since 0.6.0, also a node's keys after
-//!   two renewals. Made by `parties.sh`.
-//! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
+//!   two renewals, and since 0.7.0 a PPA with signed and pending versions. Made by `parties.sh`.
+//! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Since 0.7.0, also bills with versions, their
+//!   invoices, and cards with certificates. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
 //! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Since 0.6.0, also
@@ -50,6 +51,7 @@ mod shape;
 mod simulator;
 mod stored;
 mod unfinished;
+mod versions;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -64,12 +66,22 @@ use recording::Recording;
 /// The file of this name in the newest release that has one, or with the gate's full numbers in each fixture.
 fn fixtures(file: &str) -> Vec<PathBuf> {
     let files = all_fixtures(file);
-    let version = |path: &&PathBuf| -> Option<Vec<u32>> {
-        let name = path.parent()?.file_name()?.to_str()?;
-        name.split('.').map(|part| part.parse().ok()).collect()
-    };
-    let newest = Vec::from_iter(files.iter().max_by_key(version).cloned());
+    let newest = Vec::from_iter(files.iter().max_by_key(|file| release(file)).cloned());
     test_size::quick_or_full(newest, files)
+}
+
+/// The version of the release that a fixture's file is from. `None` for other builds.
+fn release(file: &Path) -> Option<Vec<u32>> {
+    let name = file.parent()?.file_name()?.to_str()?;
+    name.split('.').map(|part| part.parse().ok()).collect()
+}
+
+/// Like [`fixtures`], from release `first` on. It goes by the name, so that a fixture that lacks a check's input fails it.
+fn fixtures_since(first: [u32; 3], file: &str) -> Vec<PathBuf> {
+    let mut files = fixtures(file);
+    files.retain(|file| release(file) >= Some(first.to_vec()));
+    assert!(!files.is_empty(), "no release since {first:?} has {file}");
+    files
 }
 
 fn all_fixtures(file: &str) -> Vec<PathBuf> {

@@ -7,7 +7,7 @@ use local_cluster::free_address;
 use serde_json::{Value, json};
 
 use super::differences::assert_unchanged;
-use super::{extract, fixtures, recorded};
+use super::{extract, fixtures, fixtures_since, recorded};
 use crate::common::cluster::SOON;
 use crate::common::eventually;
 use crate::common::http::Request;
@@ -133,6 +133,39 @@ fn a_jointly_founded_cluster_opens_and_continues() {
         let pending = run_json(&parties.all[1], "pending --json --key work.key");
         assert_eq!(pending["actions"], json!([]), "it has expired by now: {pending}");
         continue_trading(&parties.all, 1);
+    }
+}
+
+#[test]
+fn both_parties_change_a_ppa_with_stored_versions() {
+    for archive in fixtures_since([0, 7, 0], "parties.tar.gz") {
+        let mut parties = unpack(&archive);
+        start(&mut parties.all);
+        let [coop, factory, _] = &parties.all;
+        let change = format!(
+            "ppa change wind --price 10ct --from {} --key work.key",
+            FIRST + 14
+        );
+        for party in [coop, factory] {
+            run(party, &change);
+        }
+        let since = "--since ../repriced.proof.json";
+        let bill = run(
+            factory,
+            &format!(
+                "bill factory/mill --month 2024-06 {since} --wait --key work.key --out new --format csv"
+            ),
+        );
+        // Two epochs of 0.8 kWh, at 0.10 instead of 0.35.
+        assert!(
+            bill.lines()
+                .any(|row| row.contains(",due,") && row.contains("-0.400000")),
+            "{bill}"
+        );
+        run(
+            factory,
+            &format!("verify new.proof.json new.invoice.html {since} --genesis ../genesis.json"),
+        );
     }
 }
 

@@ -5,12 +5,15 @@ parties=(coop factory grid)
 
 majority() { admin coop "$@" && admin factory "$@"; }
 bill() { at factory bill factory/plant --key work.key --zone Europe/Vienna --from 2024-06-01 --to 2024-06-01 "$@"; }
-complete() { local text && text=$(bill) && ! grep -E 'not sealed|not certified|await' <<<"$text"; }
+mill_bill() { at factory bill factory/mill --key work.key --month 2024-06 "$@"; }
+change() { at "$1" ppa change wind --key work.key "${@:2}"; }
+complete() { local text && text=$(bill && mill_bill) && ! grep -E 'not sealed|not certified|await' <<<"$text"; }
 
 # book FROM TO WH: values for these epochs after the first. Waits for their certificates.
 book() {
     jq -n "[range($1; $2 + 1) | {epoch: ($first + .), label: \"day\"} +
-        ({meterId: \"coop/roof\", drawn: (-$3 - 100 * .)}, {meterId: \"factory/plant\", drawn: 4000, co2eq: 1600})]" |
+        ({meterId: \"coop/roof\", drawn: (-$3 - 100 * .)}, {meterId: \"factory/plant\", drawn: 4000, co2eq: 1600},
+        {meterId: \"coop/turbine\", drawn: -3000}, {meterId: \"factory/mill\", drawn: 2000})]" |
         call grid balancing.setSettlements @-
     await complete
 }
@@ -73,7 +76,7 @@ record_books() {
 }
 exec >/dev/null
 
-mkdir "${parties[@]}" single upgraded documents documents/{study,unfinished}
+mkdir "${parties[@]}" single upgraded documents documents/{study,unfinished,hosts}
 for id in 1 2 3; do
     party=${parties[id - 1]}
     at "$party" keys card --name "$party" --api "127.0.86.$id:23000" --peer "127.0.86.$id:24000" >"documents/$party.card"
@@ -94,6 +97,11 @@ call factory asset.upsert assetId=factory/plant
 call coop contract.propose contractId=sun assetId=coop/roof partnerId=factory/plant direction=to delivery=matched \
     energy=2000 price=400000 valid_from=2024-06-01 notice=96
 at factory approve sun --key work.key
+call coop asset.upsert assetId=coop/turbine
+call factory asset.upsert assetId=factory/mill
+at coop ppa add wind --seller coop/turbine --buyer factory/mill --energy 1kWh --price 20ct --from 2024-06-01 --notice 96 --key work.key
+at factory approve wind --key work.key
+for party in coop factory; do await change "$party" --price 25ct --from $((first + 2)); done
 terms first
 consent first
 # Fills a chunk of the kept log.
@@ -103,6 +111,7 @@ done
 book 0 11 1500
 for party in "${parties[@]}"; do await compgen -G "$party/data/node-*/disk/archive/*$first-*$((first + 3))-seals-*"; done
 bill --out ../documents/first
+mill_bill --format invoice --out ../documents/versions >documents/printed.html
 
 # A recovery that abandons a seal. The hour's outage makes the ledger's time jump.
 at coop backup ../earlier
@@ -127,10 +136,12 @@ majority access.setAdmins admins:="$(jq -c ". + [\"$(at coop keys new fourth.key
 book 14 14 1500
 for party in "${parties[@]}"; do admin "$party" access.setAdmins admins:="$admins"; done
 
-# Nodes 2 and 3 have this action pending in their snapshots, and its second signature in their logs.
+# The backup has these actions pending in its snapshot, and the second signatures in its log.
+change coop --price 35ct --energy 800Wh --from $((first + 3))
 admin coop access.grant key="$(<factory.pub)" role=reader scope=coop/roof
 for id in 2 3; do at "${parties[id - 1]}" member snapshot --id $id; done
 admin grid access.grant key="$(<factory.pub)" role=reader scope=coop/roof
+change factory --price 35ct --energy 800Wh --from $((first + 3))
 terms second
 consent second
 at factory approve second-offer --key work.key
@@ -140,8 +151,12 @@ call coop contract.cancel contractId=sun valid_from=2024-06-01
 bill --since ../documents/first.proof.json --out ../documents/corrected
 bill --since ../documents/first.proof.json --format json >documents/corrected.json
 call factory balancing.bill assetId=factory/plant month=2024-06 >documents/response.json
+mill_bill --wait --since ../documents/versions.proof.json --out ../documents/repriced
+# This version stays pending.
+change coop --price 99ct
 {
     record grid access.list '{}'
+    record grid contract.history '{"contractId": "wind@3"}'
     for name in first second; do
         record grid metering.lastReading "{\"meterId\": \"coop/$name-pv\"}"
         record grid balancing.journal "{\"assetId\": \"coop/$name-pv\", \"epoch\": $((first - 99))}"
@@ -149,7 +164,7 @@ call factory balancing.bill assetId=factory/plant month=2024-06 >documents/respo
             record grid asset.get "{\"assetId\": \"coop/$name-pv\", \"epoch\": $epoch}"
         done
     done
-    record_books grid 15 coop/roof factory/plant
+    record_books grid 15 coop/roof factory/plant factory/mill
 } >said.jsonl
 record factory access.pending '{}' | jq -c 'del(.[2].actions[] | .summary, .about)' >pending.jsonl
 at factory backup ../backup
@@ -162,6 +177,13 @@ cp -a factory copy
 for _ in 1 2; do at copy keys renew --id 2; done
 mkdir factory/renewed && cp -p copy/data/node-2/node.{key,old,old-1} factory/renewed
 cmp factory/data/node-2/node.key factory/renewed/node.old-1
+
+# Cards with certificates, for a name and for an address.
+mkdir named numbered
+at named keys card --name named --host coop.example >documents/hosts/named.card
+at numbered keys card --name numbered --host 127.0.86.4 --api-port 23000 --peer-port 24000 >documents/hosts/numbered.card
+at named keys genesis ../documents/hosts/{named,numbered}.card | sed -n 's/^Fingerprint: *//p' | grep . >documents/hosts/fingerprint.txt
+cp named/{data/genesis.json,certificates.pem} documents/hosts
 
 # A cluster as `keys init` makes it by default, which certifies a study.
 one_node >single/cluster.toml
@@ -177,7 +199,10 @@ files = [{ path = "meters.csv" }]
 series = [{ name = "spot", path = "prices.csv", column = "price", unit = "EUR/MWh" }]
 tariff = [{ name = "dynamic", buy = { series = "spot", plus = "15 ct" }, sell = "6 ct", grid = "9 ct" }]
 member = [{ name = "House_1" }, { name = "House_2" }, { name = "House_3" }]
-ppa = [{ seller = "House_1", buyer = "House_2", price = "10 ct", at_most = "0.1 kWh" }]
+ppa = [
+    { seller = "House_1", buyer = "House_2", price = "10 ct", at_most = "0.1 kWh" },
+    { seller = "House_1", buyer = "House_3", price = "11 ct", at_most = "0.15 kWh", priority = 0 },
+]
 sharing = { key = "dynamic", price = "12 ct" }
 
 [[variant]]

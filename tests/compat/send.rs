@@ -174,8 +174,11 @@ fn http(cluster: &Cluster, step: &Step) -> Answer {
         _ => shape::of(&text),
     };
     let kind = body["error"]["code"].as_str().unwrap_or(header("content-type"));
+    // An id that the node chose differs between runs.
+    let chose_id = step.headers.iter().any(|(name, _)| name == "x-request-id");
+    let id = if chose_id { header("x-request-id") } else { "" };
     Answer {
-        head: format!("{status} {kind}").trim().to_owned(),
+        head: format!("{status} {kind} {id}").trim().to_owned(),
         body,
     }
 }

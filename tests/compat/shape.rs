@@ -120,6 +120,7 @@ fn text_of(field: &str, text: &str) -> Option<&'static str> {
     };
     match (field, text.len()) {
         ("auditId", _) => Some("<id>"),
+        ("invoice" | "proof", _) if text.starts_with(['<', '{']) => Some("<file>"),
         (_, 64) if is_hex => Some("<digest>"),
         (_, 32) if is_hex => Some("<nonce>"),
         (_, 43) if is_token => Some("<key>"),

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::differences::assert_unchanged;
-use super::{adopted, extract, imported, recorded};
+use super::{adopted, extract, imported, recorded, versions};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, gridseal};
 
@@ -39,10 +39,10 @@ pub(crate) fn responses(cluster: &Cluster, id: u64) -> Vec<Value> {
         .iter()
         .filter_map(|asset| asset["assetId"].as_str())
         .collect();
-    for (action, body) in adopted::questions() {
+    for (action, body) in adopted::questions().into_iter().chain(versions::questions()) {
         ask(action, body);
     }
-    for epoch in (96..=120).chain(imported::epochs()) {
+    for epoch in (96..=120).chain(imported::epochs()).chain(versions::EPOCHS) {
         for asset in &assets {
             let of = json!({"assetId": asset, "epoch": epoch});
             let journal = ask("balancing.journal", of.clone());
@@ -60,22 +60,22 @@ pub(crate) fn responses(cluster: &Cluster, id: u64) -> Vec<Value> {
     lines
 }
 
-/// The cluster of an archive, as it was left, on ports of today.
-fn unpack(archive: &Path) -> Cluster {
-    let cluster = Plan::nodes(2).rules(1).options(OPTIONS).prepare();
+/// The cluster of an archive, as it was left, running on ports of today.
+pub(crate) fn start(archive: &Path) -> Cluster {
+    let mut cluster = Plan::nodes(2).rules(1).options(OPTIONS).prepare();
     std::fs::remove_dir_all(cluster.data()).expect("the new cluster's data");
     extract(archive, &cluster.path("."));
-    cluster
-}
-
-pub(crate) fn opens(archive: &Path) {
-    let mut cluster = unpack(archive);
     for id in [1, 2] {
         cluster.spawn(id);
     }
     for id in [1, 2] {
         cluster.wait_ready(id);
     }
+    cluster
+}
+
+pub(crate) fn opens(archive: &Path) {
+    let mut cluster = start(archive);
     let recorded = recorded(&cluster.path("said.jsonl"));
     for id in [1, 2] {
         cluster.ok(id, "balancing.late", &json!({}));
@@ -106,7 +106,10 @@ pub(crate) fn opens(archive: &Path) {
     assert_eq!(cluster.certified(&[1, 2], blocks + 3), chain);
 
     // It adopts newer rules: what is sealed keeps its own, what comes follows the new ones.
-    cluster.adopt_rules(2);
+    let in_force = cluster.status(1).expect("the status")["rules"]["in_force"].as_u64();
+    if in_force.expect("the rules") <= 2 {
+        cluster.adopt_rules(2);
+    }
     for epoch in [101, 114] {
         let settlement = json!({"meterId": "roof", "epoch": epoch, "consumption": 5, "label": "virtual_1"});
         cluster.ok(2, "balancing.addSettlement", &settlement);

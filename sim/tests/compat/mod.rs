@@ -117,3 +117,13 @@ fn released_examples_and_community_scenarios_are_understood() {
         community::load(&file, community::Overrides::default()).expect("the scenario");
     }
 }
+
+#[test]
+fn released_timings_and_an_example_by_name_run() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    for path in fixtures("timing.toml") {
+        std::fs::copy(path, dir.path().join("timing.toml")).expect("a copy");
+        run(dir.path(), "scenario timing.toml");
+    }
+    run(dir.path(), "scenario ppa-partition");
+}
