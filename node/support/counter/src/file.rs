@@ -136,8 +136,11 @@ pub fn outlier(readings: &[Reading], intervals: &[Interval]) -> Option<Interval>
 /// Joins each rise with which a frozen logger [catches up](catches_up) to the standstill before it.
 pub fn spread_catch_ups(readings: &[Reading], intervals: &mut Vec<Interval>, max_watts: u64) {
     let is_still = |one: &mut Interval| one.is_counted && one.rise(readings) == 0;
-    for mut one in std::mem::replace(intervals, Vec::with_capacity(intervals.len())) {
-        if one.is_counted && catches_up(&readings[one.from], &readings[one.to], max_watts, 0) {
+    let is_catch_up =
+        |one: &Interval| one.is_counted && catches_up(&readings[one.from], &readings[one.to], max_watts, 0);
+    let first = intervals.iter().position(is_catch_up).unwrap_or(intervals.len());
+    for mut one in intervals.split_off(first) {
+        if is_catch_up(&one) {
             while let Some(still) = intervals.pop_if(is_still) {
                 one.from = still.from;
             }

@@ -37,7 +37,9 @@ impl Energy {
 
     /// Whole watt-hours, halves upwards: what is left is never more than half of one, and adding it changes no direction.
     pub(crate) fn nearest(self) -> i64 {
-        let (quotient, rest) = divide(self.0 + WATT_HOUR / 2, WATT_HOUR);
+        // Without the factors of 2, even a counter's reading fits into 64 bits, which divide much faster.
+        const TWOS: u32 = WATT_HOUR.trailing_zeros();
+        let (quotient, rest) = divide((self.0 + WATT_HOUR / 2) >> TWOS, WATT_HOUR >> TWOS);
         i64::try_from(quotient - i128::from(rest < 0)).unwrap_or(i64::MAX)
     }
 
@@ -207,6 +209,15 @@ mod tests {
                     );
                 }
             }
+        }
+    }
+
+    #[test]
+    fn a_half_is_rounded_upwards_at_every_size() {
+        for whole in (0..13).flat_map(|power| [10_i64.pow(power) - 1, -(10_i64.pow(power))]) {
+            let half = Energy::watt_hours(whole).0 + WATT_HOUR / 2;
+            let rounded = [half - 1, half, half + 1].map(|amount| Energy(amount).nearest());
+            assert_eq!(rounded, [whole, whole + 1, whole + 1]);
         }
     }
 

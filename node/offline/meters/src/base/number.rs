@@ -55,7 +55,7 @@ impl DecimalMark {
 
     /// The mark that a number can only be read with: `0,055` and `1.234,5` settle it, `5,200` does not.
     pub(crate) fn proved_by(cell: &str) -> Option<Self> {
-        let last = cell.rfind([',', '.'])?;
+        let last = memchr::memrchr2(b',', b'.', cell.as_bytes())?;
         let mark = if cell.as_bytes()[last] == b',' {
             Self::Comma
         } else {
@@ -76,6 +76,13 @@ impl DecimalMark {
 fn is_bare(cell: &str) -> bool {
     let bytes = cell.as_bytes();
     bytes.first().is_some_and(u8::is_ascii_digit) && bytes.last().is_some_and(u8::is_ascii_digit)
+}
+
+/// Whether a cell begins with a digit, after any white space.
+#[inline]
+pub(crate) fn starts_with_digit(cell: &str) -> bool {
+    let does = |text: &str| text.as_bytes().first().is_some_and(u8::is_ascii_digit);
+    does(cell) || does(cell.trim_start())
 }
 
 /// Whether a cell has content: `-` and `NULL` count as empty.

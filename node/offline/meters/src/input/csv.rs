@@ -6,7 +6,7 @@ use csv::ByteRecord;
 use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 
 use crate::base::error::Error;
-use crate::base::number::is_filled;
+use crate::base::number::{is_filled, starts_with_digit};
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
 use crate::base::{fast_path, limits};
@@ -109,11 +109,7 @@ impl<'a> Rows<'a> {
         }
         self.count += 1;
         limits::ROWS.check(self.count)?;
-        if row
-            .cells
-            .iter()
-            .any(|cell| cell.trim_start().starts_with(|c: char| c.is_ascii_digit()))
-        {
+        if row.cells.iter().any(|cell| starts_with_digit(cell)) {
             (self.text_rows, self.empty_rows) = (0, 0);
         } else if row.is_empty() {
             self.empty_rows += 1;
@@ -255,11 +251,7 @@ impl Csv<'_> {
 /// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines before a record, and counts the
 /// end of its own line with it, unless that is a return and a new line.
 fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
-    // Searching is much faster than counting, and few records have a line break.
-    let within = match record.as_slice().contains(&b'\n') {
-        true => record.as_slice().iter().filter(|byte| **byte == b'\n').count() as u64,
-        false => 0,
-    };
+    let within = memchr::memchr_iter(b'\n', record.as_slice()).count() as u64;
     let before = record.position().map_or(0, csv::Position::line);
     if returns {
         until - within
@@ -270,17 +262,16 @@ fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
 
 /// Windows' letters of the West, or of Central Europe if these make more words that headings have.
 fn letters(start: &[u8]) -> &'static Encoding {
+    let start = &start[..start.len().min(4_096)];
     let known = |letters: &'static Encoding| {
-        let text = letters
-            .decode_without_bom_handling(&start[..start.len().min(4_096)])
-            .0;
+        let text = letters.decode_without_bom_handling(start).0;
         let words = words(&text);
         words
             .iter()
             .filter(|word| Quantity::of(std::slice::from_ref(*word)).is_some())
             .count()
     };
-    if known(WINDOWS_1250) > known(WINDOWS_1252) {
+    if !start.is_ascii() && known(WINDOWS_1250) > known(WINDOWS_1252) {
         WINDOWS_1250
     } else {
         WINDOWS_1252

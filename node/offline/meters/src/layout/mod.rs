@@ -38,7 +38,7 @@ use jiff::tz::TimeZone;
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
 use crate::base::error::Error;
-use crate::base::number::{Decimal, DecimalMark};
+use crate::base::number::{Decimal, DecimalMark, starts_with_digit};
 pub(crate) use crate::base::step::{STEPS, stated_step, step_in};
 use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
 use crate::counters::CounterOptions;
@@ -653,7 +653,7 @@ pub(crate) fn clean(cell: &str) -> String {
 
 /// Whether a cell is meant as a date or a time: it begins with a digit, as no heading, legend or sum does, or with a weekday or a month.
 pub(crate) fn is_stamp(cell: &str) -> bool {
-    cell.trim_start().starts_with(|c: char| c.is_ascii_digit()) || ParsedTime::parse(cell, None).is_some()
+    starts_with_digit(cell) || ParsedTime::parse(cell, None).is_some()
 }
 
 /// Whether these are the headings of a table with a row a day and a column a time.

@@ -19,23 +19,23 @@ pub(crate) struct RowType {
 }
 
 impl RowType {
-    /// Those cells as they are written.
+    /// Those cells as they are written, as far as the table has such columns.
     pub(crate) fn cells<'a>(descriptors: &Descriptors, row: &'a [String]) -> impl Iterator<Item = &'a str> {
         let columns = [descriptors.meter, descriptors.register]
             .into_iter()
-            .chain(descriptors.kinds.iter().copied().map(Some));
-        columns.map(|column| {
-            column
-                .and_then(|column| row.get(column))
-                .map_or("", String::as_str)
-        })
+            .flatten()
+            .chain(descriptors.kinds.iter().copied());
+        columns.map(|column| row.get(column).map_or("", String::as_str))
     }
 
     pub(crate) fn of(descriptors: &Descriptors, row: &[String]) -> Self {
         let mut cells = Self::cells(descriptors, row).map(clean);
         Self {
-            meter: cells.next().unwrap_or_default(),
-            register: cells.next().unwrap_or_default(),
+            meter: descriptors.meter.and_then(|_| cells.next()).unwrap_or_default(),
+            register: descriptors
+                .register
+                .and_then(|_| cells.next())
+                .unwrap_or_default(),
             kinds: cells.filter(|kind| !kind.is_empty()).collect(),
         }
     }

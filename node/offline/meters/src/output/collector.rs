@@ -47,6 +47,8 @@ struct Series {
     sole: Option<Open>,
     /// From when to when the last amount was.
     last: (i64, i64),
+    /// The earliest and the latest start among the amounts that took no fast path, which takes only whole quarter-hours.
+    starts: (i64, i64),
     seen: Epochs,
     totals: Totals,
 }
@@ -142,6 +144,7 @@ impl<'a> Collector<'a> {
                 open: Vec::new(),
                 sole: None,
                 last: (0, 0),
+                starts: (i64::MAX, i64::MIN),
                 seen: Epochs::default(),
                 totals: Totals::default(),
             });
@@ -212,7 +215,10 @@ impl<'a> Collector<'a> {
         let (first, last) = (epoch_of(start), epoch_of(end - 1).max(epoch_of(start)));
         let overlaps = start < series.last.1 && end > series.last.0;
         let known = (first..=last).find(|epoch| series.seen.has(*epoch));
-        if known.is_some() && self.repeats.contains(number, (start, end), amount) {
+        // This spares rows in order a search through their whole day.
+        let may_repeat =
+            (series.starts.0..=series.starts.1).contains(&start) || (start, end) == span_of(first);
+        if known.is_some() && may_repeat && self.repeats.contains(number, (start, end), amount) {
             self.repeated += 1;
             return Ok(());
         }
@@ -222,6 +228,7 @@ impl<'a> Collector<'a> {
             return Err(Conflict { epoch });
         }
         series.last = (start, end);
+        series.starts = (series.starts.0.min(start), series.starts.1.max(start));
         series.totals.exact.0 += amount.0;
         self.repeats.remember(number, (start, end), amount);
         series.close(self.sink, &mut self.rounding, |epoch| {

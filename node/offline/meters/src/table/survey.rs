@@ -54,12 +54,14 @@ const STARTS_ABOVE_12: u8 = 1 << 1;
 fn kinds(cell: &str) -> u8 {
     let cell = cell.trim();
     let mut date = cell
-        .split(['/', '-', ' '])
-        .map(|part| part.len() == 2 && part > "12");
-    let mark = DecimalMark::proved_by(cell);
+        .as_bytes()
+        .split(|byte| matches!(byte, b'/' | b'-' | b' '))
+        .map(|part| matches!(*part, [tens, ones] if (tens, ones) > (b'1', b'2')));
+    let has_mark = memchr::memchr2(b',', b'.', cell.as_bytes()).is_some();
+    let mark = has_mark.then(|| DecimalMark::proved_by(cell)).flatten();
     let properties = [
         true,
-        cell.contains([',', '.']),
+        has_mark,
         mark == Some(DecimalMark::Comma),
         mark == Some(DecimalMark::Point),
         cell.starts_with('-'),

@@ -129,7 +129,8 @@ impl Places {
             .extend(RowType::cells(&layout.descriptors, cells).flat_map(|cell| [cell, "\0"]));
         let likely = self.kinds.get(self.last).map(|last| last.successor);
         let kind = likely
-            .filter(|likely| self.kinds[*likely].key == self.key)
+            // Without such columns, all rows are of one type.
+            .filter(|likely| self.key.is_empty() || self.kinds[*likely].key == self.key)
             .unwrap_or_else(|| self.look_up_kind(layout, cells, report));
         self.kinds[self.last].successor = kind;
         self.last = kind;
