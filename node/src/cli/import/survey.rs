@@ -186,7 +186,7 @@ fn describe(name: &str, summary: &Report, notes: &mut Vec<String>) {
     }
     if summary.began_anew > 0 {
         notes.push(format!(
-            "  a counter restarted {} times; the energy of those intervals is unknown",
+            "  a counter restarted or jumped {} times; the energy of those intervals is unknown",
             summary.began_anew
         ));
     }
