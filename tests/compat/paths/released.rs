@@ -49,17 +49,18 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     ledger::market::OrderList, ledger::market::Placed, ledger::market::Position, ledger::market::PriceRule, ledger::model::allowance::Allowance,
     ledger::model::allowance::Sums, ledger::model::asset::Asset, ledger::model::audit::AuditRule, ledger::model::balance::Balance,
     ledger::model::balancing_rule::Rule, ledger::model::by_epoch::ByEpoch, ledger::model::contract::Change, ledger::model::contract::Status,
-    ledger::model::contract::Terms, ledger::model::estimate::Estimates, ledger::model::merit_order::PartnerView, ledger::model::merit_order::Take,
-    ledger::model::reading::MeterDirection, ledger::model::reading::Reading, ledger::model::record::Content, ledger::model::record::Document,
-    ledger::model::record::Run, ledger::model::record::RunHeader, ledger::model::record::Signatures, ledger::model::roster::BatchChecksum,
-    ledger::model::roster::Rows, ledger::model::seal::Closed, ledger::model::seal::Opening, ledger::model::seal::Partners, ledger::model::seal::Seal,
-    ledger::model::seal::SealRef, ledger::model::seal::Served, ledger::model::seal::Turn, ledger::model::statement::Kind, ledger::model::statement::KindName,
-    ledger::model::statement::MeterSide, ledger::model::statement::Metered, ledger::query::certificate::ClearingProof, ledger::query::certificate::JwsSignature,
-    ledger::query::certificate::Proof, ledger::query::certificate::Verdict, ledger::query::certificate::VerifyError, ledger::query::consistency::Conflict,
-    ledger::query::consistency::History, ledger::query::consistency::Subject, ledger::query::export::Export, ledger::query::listing::Listing,
-    ledger::query::overview::EpochFigures, ledger::query::overview::EpochState, ledger::query::overview::Flows, ledger::query::overview::Party,
-    ledger::query::read::BalanceView, ledger::query::read::EafFigures, ledger::query::read::JournalView, ledger::query::trust::LinkError,
-    ledger::query::trust::Links, ledger::query::trust::Trust, ledger::state::access::Access, ledger::state::access::Agreement, ledger::state::access::Pending,
+    ledger::model::contract::Terms, ledger::model::contract::ppa::Ppa, ledger::model::contract::ppa::Replacement, ledger::model::estimate::Estimates,
+    ledger::model::merit_order::PartnerView, ledger::model::merit_order::Take, ledger::model::reading::MeterDirection, ledger::model::reading::Reading,
+    ledger::model::record::Content, ledger::model::record::Document, ledger::model::record::Run, ledger::model::record::RunHeader,
+    ledger::model::record::Signatures, ledger::model::roster::BatchChecksum, ledger::model::roster::Rows, ledger::model::seal::Closed,
+    ledger::model::seal::Opening, ledger::model::seal::Partners, ledger::model::seal::Seal, ledger::model::seal::SealRef, ledger::model::seal::Served,
+    ledger::model::seal::Turn, ledger::model::statement::Kind, ledger::model::statement::KindName, ledger::model::statement::MeterSide,
+    ledger::model::statement::Metered, ledger::query::certificate::ClearingProof, ledger::query::certificate::JwsSignature, ledger::query::certificate::Proof,
+    ledger::query::certificate::Verdict, ledger::query::certificate::VerifyError, ledger::query::consistency::Conflict, ledger::query::consistency::History,
+    ledger::query::consistency::Subject, ledger::query::export::Export, ledger::query::listing::Listing, ledger::query::overview::EpochFigures,
+    ledger::query::overview::EpochState, ledger::query::overview::Flows, ledger::query::overview::Party, ledger::query::read::BalanceView,
+    ledger::query::read::EafFigures, ledger::query::read::JournalView, ledger::query::trust::LinkError, ledger::query::trust::Links,
+    ledger::query::trust::Trust, ledger::state::access::Access, ledger::state::access::Agreement, ledger::state::access::Pending,
     ledger::state::archive::ArchiveFile, ledger::state::archive::ArchiveTask, ledger::state::archive::ArchivedEpoch, ledger::state::archive::EvictionPolicy,
     ledger::state::archive::Extent, ledger::state::archive::GroupPart, ledger::state::archive::MemoryUsage, ledger::state::archive::Row,
     ledger::state::archive::SealRow, ledger::state::archive::Slice, ledger::state::journal::SealRecord, ledger::state::ledger::PreparationStep,
@@ -85,64 +86,66 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     protocol::request::cluster::Blocks, protocol::request::cluster::CertifiedEpochs, protocol::request::cluster::Nodes, protocol::request::cluster::Unlinked,
     protocol::request::community::Completeness, protocol::request::community::Proofs, protocol::request::community::Runs, protocol::request::contract::Activate,
     protocol::request::contract::AddMany, protocol::request::contract::Cancel, protocol::request::contract::Confirm, protocol::request::contract::Propose,
-    protocol::request::contract::Suspend, protocol::request::demometer::Populate24h, protocol::request::envelope::Submit, protocol::request::market::Admit,
-    protocol::request::market::Book, protocol::request::market::Clearings, protocol::request::market::Close, protocol::request::market::Fills,
-    protocol::request::market::Open, protocol::request::market::Orders, protocol::request::market::SetOrders, protocol::request::market::SetOrdersMany,
-    protocol::request::meritorder::Set, protocol::request::metering::Exchange, protocol::request::metering::LastReading,
-    protocol::request::metering::SetDirection, protocol::request::metering::UpdateReading, protocol::request::settlement::Retrieve, protocol::response::Hex,
-    protocol::response::Object, protocol::response::Sum, protocol::response::books::audit::Approval, protocol::response::books::audit::ApprovalPayload,
-    protocol::response::books::audit::LogChunk, protocol::response::books::balance::AnyBalance, protocol::response::books::balance::MarketDelivery,
-    protocol::response::books::balance::OpenBalance, protocol::response::books::balance::Peer, protocol::response::books::bill::BillWithProof,
-    protocol::response::books::bill::EstimatedPartner, protocol::response::books::community::Communities, protocol::response::books::community::CommunityLayout,
-    protocol::response::books::community::Documents, protocol::response::books::community::ListedCommunity,
-    protocol::response::books::community::ListedDocument, protocol::response::books::community::ListedRun, protocol::response::books::community::RecordedRuns,
-    protocol::response::books::contract::ContractFields, protocol::response::books::contract::WrittenContract, protocol::response::books::epoch::EpochCounts,
-    protocol::response::books::epoch::EpochFlows, protocol::response::books::epoch::EpochSummary, protocol::response::books::epoch::Exchanged,
-    protocol::response::books::epoch::FlowParty, protocol::response::books::epoch::OpenAsset, protocol::response::books::market::ClearingCertificate,
-    protocol::response::books::market::Curves, protocol::response::books::market::FilledOrder, protocol::response::books::market::LimitOrder,
-    protocol::response::books::market::MarketDescription, protocol::response::books::market::MemberFill, protocol::response::books::market::MemberOrders,
-    protocol::response::books::market::OpenEpoch, protocol::response::books::market::OrderBook, protocol::response::books::market::PriceLevel,
-    protocol::response::books::market::ProvedClearing, protocol::response::books::metering::CounterReading, protocol::response::books::metering::DemoReading,
-    protocol::response::books::metering::Ignored, protocol::response::books::metering::Tariffs, protocol::response::books::proof::DecodedSeal,
-    protocol::response::books::proof::EncodedLinks, protocol::response::books::proof::SealProof, protocol::response::books::run::BillingRun,
-    protocol::response::books::run::Checked, protocol::response::books::run::MemberInvoice, protocol::response::books::run::MeterDays,
-    protocol::response::books::run::Obstacle, protocol::response::books::run::Polled, protocol::response::books::run::RunProgress,
-    protocol::response::books::seal::AnySeal, protocol::response::books::seal::EpochResult, protocol::response::books::seal::EpochSealed,
-    protocol::response::books::seal::SealName, protocol::response::books::statement::Booking, protocol::response::books::write::Accepted,
-    protocol::response::books::write::AcceptedContracts, protocol::response::books::write::AcceptedItems, protocol::response::books::write::AcceptedOrders,
-    protocol::response::books::write::Approved, protocol::response::books::write::AutosealResult, protocol::response::books::write::Roster,
-    protocol::response::books::write::SealId, protocol::response::books::write::SetMany, protocol::response::books::write::Settled,
-    protocol::response::books::write::Written, protocol::response::node::access::KeyLimits, protocol::response::node::access::ListedGrant,
-    protocol::response::node::access::ListedKey, protocol::response::node::access::Policy, protocol::response::node::access::Rights,
-    protocol::response::node::certificate::AwaitedCertificate, protocol::response::node::cluster::Agreed, protocol::response::node::cluster::CertifiedEpoch,
-    protocol::response::node::cluster::GenesisNode, protocol::response::node::cluster::Obeyed, protocol::response::node::cluster::Readiness,
-    protocol::response::node::events::Leader, protocol::response::node::keys::Jwk, protocol::response::node::keys::JwtOptions,
-    protocol::response::node::keys::KeyId, protocol::response::node::keys::Keys, protocol::response::node::keys::VoterKey,
-    protocol::response::node::pending::PendingValues, protocol::response::node::pending::Waiting, protocol::response::node::pending::WaitingAction,
-    protocol::response::node::pending::WaitingSeal, protocol::response::node::status::Checkpoints, protocol::response::node::status::Generation,
-    protocol::response::node::status::Host, protocol::response::node::status::KeyStatus, protocol::response::node::status::PresentedKey,
-    protocol::response::node::status::RulesStatus, protocol::response::node::status::SealSettings, protocol::response::node::status::TimeStatus,
-    protocol::response::node::status::TimingSettings, protocol::spec::Param, protocol::spec::Spec, protocol::stream::FrameError,
-    protocol::stream::StreamRequest, protocol::stream::StreamResponse, raft::Attachment, raft::AttachmentError, raft::AttachmentGuard, raft::AttachmentReader,
-    raft::Attachments, raft::BoxStream, raft::CallError, raft::Capture, raft::ChangeError, raft::Committed, raft::Config, raft::Disk, raft::DiskFile,
-    raft::DiskLock, raft::DiskWork, raft::Encode, raft::FatalError, raft::FatalErrorKind, raft::FileDisk, raft::KeyRegistry, raft::LeaderLink, raft::Listener,
-    raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer, raft::Payload, raft::PeerAddr, raft::PeerTls,
-    raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica, raft::RestoreError, raft::Secret, raft::Service,
-    raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream, raft::TcpNetwork, raft::WaitError, raft::offline::Image,
-    raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, std::borrow::Borrow, std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord,
-    std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap, std::collections::BTreeSet, std::convert::AsRef, std::convert::From,
-    std::convert::Into, std::convert::TryFrom, std::default::Default, std::fmt::Arguments, std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash,
-    std::io::Error, std::io::Read, std::iter::FromIterator, std::iter::IntoIterator, std::iter::Iterator, std::marker::Copy, std::marker::Send,
-    std::marker::Sized, std::marker::Sync, std::marker::Unpin, std::ops::Add, std::ops::AddAssign, std::ops::Deref, std::ops::DerefMut, std::ops::Fn,
-    std::ops::FnMut, std::ops::FnOnce, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive, std::ops::Sub, std::ops::SubAssign, std::option::Option,
-    std::path::Path, std::path::PathBuf, std::process::ExitCode, std::result::Result, std::str::FromStr, std::string::String, std::string::ToString,
-    std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent, study::Assessment, study::Bills, study::Certification, study::Community,
-    study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn, study::Group, study::Indicators, study::InputsFound, study::Intensity,
-    study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities, study::MeterFiles, study::MeterReading, study::MeterTable,
-    study::MeterValues, study::Observation, study::ObservationRanges, study::Operation, study::PreparedStudy, study::Price, study::QuarterHour,
-    study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share, study::Sharing, study::SharingKey, study::SharingPrice,
-    study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded, study::TradingRound, study::Variant, study::WattHours,
-    tokio::sync::watch::Receiver};
+    protocol::request::contract::Replace, protocol::request::contract::Suspend, protocol::request::demometer::Populate24h, protocol::request::envelope::Submit,
+    protocol::request::market::Admit, protocol::request::market::Book, protocol::request::market::Clearings, protocol::request::market::Close,
+    protocol::request::market::Fills, protocol::request::market::Open, protocol::request::market::Orders, protocol::request::market::SetOrders,
+    protocol::request::market::SetOrdersMany, protocol::request::meritorder::Set, protocol::request::metering::Exchange,
+    protocol::request::metering::LastReading, protocol::request::metering::SetDirection, protocol::request::metering::UpdateReading,
+    protocol::request::settlement::Retrieve, protocol::response::Hex, protocol::response::Object, protocol::response::Sum,
+    protocol::response::books::audit::Approval, protocol::response::books::audit::ApprovalPayload, protocol::response::books::audit::LogChunk,
+    protocol::response::books::balance::AnyBalance, protocol::response::books::balance::MarketDelivery, protocol::response::books::balance::OpenBalance,
+    protocol::response::books::balance::Peer, protocol::response::books::bill::BillWithProof, protocol::response::books::bill::EstimatedPartner,
+    protocol::response::books::community::Communities, protocol::response::books::community::CommunityLayout, protocol::response::books::community::Documents,
+    protocol::response::books::community::ListedCommunity, protocol::response::books::community::ListedDocument,
+    protocol::response::books::community::ListedRun, protocol::response::books::community::RecordedRuns, protocol::response::books::contract::ContractFields,
+    protocol::response::books::contract::WrittenContract, protocol::response::books::epoch::EpochCounts, protocol::response::books::epoch::EpochFlows,
+    protocol::response::books::epoch::EpochSummary, protocol::response::books::epoch::Exchanged, protocol::response::books::epoch::FlowParty,
+    protocol::response::books::epoch::OpenAsset, protocol::response::books::market::ClearingCertificate, protocol::response::books::market::Curves,
+    protocol::response::books::market::FilledOrder, protocol::response::books::market::LimitOrder, protocol::response::books::market::MarketDescription,
+    protocol::response::books::market::MemberFill, protocol::response::books::market::MemberOrders, protocol::response::books::market::OpenEpoch,
+    protocol::response::books::market::OrderBook, protocol::response::books::market::PriceLevel, protocol::response::books::market::ProvedClearing,
+    protocol::response::books::metering::CounterReading, protocol::response::books::metering::DemoReading, protocol::response::books::metering::Ignored,
+    protocol::response::books::metering::Tariffs, protocol::response::books::ppa::DatedPriority, protocol::response::books::ppa::DatedStatus,
+    protocol::response::books::ppa::Version, protocol::response::books::proof::DecodedSeal, protocol::response::books::proof::EncodedLinks,
+    protocol::response::books::proof::SealProof, protocol::response::books::run::BillingRun, protocol::response::books::run::Checked,
+    protocol::response::books::run::MemberInvoice, protocol::response::books::run::MeterDays, protocol::response::books::run::Obstacle,
+    protocol::response::books::run::Polled, protocol::response::books::run::RunProgress, protocol::response::books::seal::AnySeal,
+    protocol::response::books::seal::EpochResult, protocol::response::books::seal::EpochSealed, protocol::response::books::seal::SealName,
+    protocol::response::books::statement::Booking, protocol::response::books::statement::MeteredAmount, protocol::response::books::statement::MeteredEpoch,
+    protocol::response::books::write::Accepted, protocol::response::books::write::AcceptedContracts, protocol::response::books::write::AcceptedItems,
+    protocol::response::books::write::AcceptedOrders, protocol::response::books::write::Approved, protocol::response::books::write::AutosealResult,
+    protocol::response::books::write::Roster, protocol::response::books::write::SealId, protocol::response::books::write::SetMany,
+    protocol::response::books::write::Settled, protocol::response::books::write::Written, protocol::response::node::access::KeyLimits,
+    protocol::response::node::access::ListedGrant, protocol::response::node::access::ListedKey, protocol::response::node::access::Policy,
+    protocol::response::node::access::Rights, protocol::response::node::certificate::AwaitedCertificate, protocol::response::node::cluster::Agreed,
+    protocol::response::node::cluster::CertifiedEpoch, protocol::response::node::cluster::GenesisNode, protocol::response::node::cluster::Obeyed,
+    protocol::response::node::cluster::Readiness, protocol::response::node::events::Leader, protocol::response::node::keys::Jwk,
+    protocol::response::node::keys::JwtOptions, protocol::response::node::keys::KeyId, protocol::response::node::keys::Keys,
+    protocol::response::node::keys::VoterKey, protocol::response::node::pending::PendingValues, protocol::response::node::pending::Waiting,
+    protocol::response::node::pending::WaitingAction, protocol::response::node::pending::WaitingSeal, protocol::response::node::status::Checkpoints,
+    protocol::response::node::status::Generation, protocol::response::node::status::Host, protocol::response::node::status::KeyStatus,
+    protocol::response::node::status::PresentedKey, protocol::response::node::status::RulesStatus, protocol::response::node::status::SealSettings,
+    protocol::response::node::status::TimeStatus, protocol::response::node::status::TimingSettings, protocol::spec::Param, protocol::spec::Spec,
+    protocol::stream::FrameError, protocol::stream::StreamRequest, protocol::stream::StreamResponse, raft::Attachment, raft::AttachmentError,
+    raft::AttachmentGuard, raft::AttachmentReader, raft::Attachments, raft::BoxStream, raft::CallError, raft::Capture, raft::ChangeError, raft::Committed,
+    raft::Config, raft::Disk, raft::DiskFile, raft::DiskLock, raft::DiskWork, raft::Encode, raft::FatalError, raft::FatalErrorKind, raft::FileDisk,
+    raft::KeyRegistry, raft::LeaderLink, raft::Listener, raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer,
+    raft::Payload, raft::PeerAddr, raft::PeerTls, raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica,
+    raft::RestoreError, raft::Secret, raft::Service, raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream,
+    raft::TcpNetwork, raft::WaitError, raft::offline::Image, raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, std::borrow::Borrow,
+    std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord, std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap,
+    std::collections::BTreeSet, std::convert::AsRef, std::convert::From, std::convert::Into, std::convert::TryFrom, std::default::Default, std::fmt::Arguments,
+    std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash, std::io::Error, std::io::Read, std::iter::FromIterator, std::iter::IntoIterator,
+    std::iter::Iterator, std::marker::Copy, std::marker::Send, std::marker::Sized, std::marker::Sync, std::marker::Unpin, std::ops::Add, std::ops::AddAssign,
+    std::ops::Deref, std::ops::DerefMut, std::ops::Fn, std::ops::FnMut, std::ops::FnOnce, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive,
+    std::ops::Sub, std::ops::SubAssign, std::option::Option, std::path::Path, std::path::PathBuf, std::process::ExitCode, std::result::Result,
+    std::str::FromStr, std::string::String, std::string::ToString, std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent,
+    study::Assessment, study::Bills, study::Certification, study::Community, study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn,
+    study::Group, study::Indicators, study::InputsFound, study::Intensity, study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities,
+    study::MeterFiles, study::MeterReading, study::MeterTable, study::MeterValues, study::Observation, study::ObservationRanges, study::Operation,
+    study::PreparedStudy, study::Price, study::QuarterHour, study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share,
+    study::Sharing, study::SharingKey, study::SharingPrice, study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded,
+    study::TradingRound, study::Variant, study::WattHours, tokio::sync::watch::Receiver};
 
 constants!(billing: ALWAYS: Span, PROOF_FORMAT: &str);
 items!(billing: ALWAYS Account Agreement Amounts Billed Calendar Certificate Correction Day Delivery Details Difference Direction Energy Entry Error Gap Head
@@ -901,7 +904,7 @@ variants!(Action: UpsertAsset {asset: AssetId, kind: Option<String>, rule: Optio
     {meter: AssetId, fed_in: bool} ExchangeMeter {meter: AssetId, time: Option<Timestamp>, reading: Wh} AllowValues {allowances: Vec<Allowance>} Cosign {action:
     Digest} Record {asset: AssetId, record: ledger::model::record::Record} SetLimits {key: Option<PublicKey>, reset: bool, limits: BTreeMap<Limit, u64>}
     OpenMarket {market: AssetId, terms: MarketTerms} CloseMarket {market: AssetId} AdmitMembers {market: AssetId, assets: Vec<AssetId>} SetOrders {lists:
-    Vec<OrderList>} SuspendMembers {market: AssetId, assets: Vec<AssetId>});
+    Vec<OrderList>} SuspendMembers {market: AssetId, assets: Vec<AssetId>} ReplaceContract {replacement: Replacement});
 builds!(Applied: index: u64, now: Timestamp, outcome: Option<Outcome>, answers: Vec<EnvelopeResult>, attestations: Vec<AttestationResult>, events: Vec<Event>,
     block: Option<Header>, certified: Vec<u64>);
 implements!(Applied: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
@@ -951,7 +954,9 @@ variants!(Event: AssetAdded {asset: AssetId} RuleSet {asset: AssetId, rule: Rule
     {0: Box<JournalImage>} OpenRestored {statement: Statement, open: [bool; 2]} DirectionSet {meter: AssetId, direction: MeterDirection, by_rule_of:
     Option<Epoch>} Exchanged {meter: AssetId, reading: Reading} LinkEnded {asset: AssetId, upstream: AssetId, valid_from: Epoch} RosterChecksum {0:
     BatchChecksum} MarketSet {market: AssetId, terms: Option<MarketTerms>, valid_from: Epoch, epoch_ms: u64} Admitted {market: AssetId, assets: Vec<AssetId>}
-    Cleared {0: Arc<Cleared>} OrdersRestored {market: AssetId, epoch: Epoch, placed: Placed} ClearingRestored {0: Arc<Cleared>});
+    Cleared {0: Arc<Cleared>} OrdersRestored {market: AssetId, epoch: Epoch, placed: Placed} ClearingRestored {0: Arc<Cleared>} Read {meter: AssetId, last:
+    Option<_>, reading: _, epoch_ms: u64} DirectionSet {meter: AssetId, direction: _, by_rule_of: Option<Epoch>} Exchanged {meter: AssetId, reading: _}
+    ContractReplaced {ppa: ContractId, terms: Terms});
 builds!(Genesis: salt: [u8; 32], created: Timestamp, epoch_ms: u64, nodes: Vec<(NodeId, PublicKey)>, admins: Vec<PublicKey>, gateways: Vec<PublicKey>,
     development: bool);
 calls!(Genesis: cluster(&Genesis) -> ClusterId, with_rules(Genesis, u32) -> Genesis, rules(&Genesis) -> Option<u32>, jointly(Genesis, u32) -> Genesis,
@@ -1028,7 +1033,8 @@ calls!(Ledger: has_lapsed(&Ledger, &ContractId) -> bool, can_attest_move(&Ledger
     Option<u64>, now(&Ledger) -> Timestamp, state(&Ledger) -> Digest, voters(&Ledger) -> &Voters, node_keys(&Ledger) -> &BTreeMap<NodeId, PublicKey>,
     revoked_keys(&Ledger) -> &BTreeSet<PublicKey>, access(&Ledger) -> &Access, members(&Ledger) -> &Members, epoch_now(&Ledger) -> Epoch, roster(&Ledger,
     &RosterId) -> Option<&Arc<[AssetId]>>, last_reading(&Ledger, &AssetId) -> Option<&Reading>, readings(&Ledger) -> _, records(&Ledger, &AssetId) ->
-    Option<&Records>, all_records(&Ledger) -> _, bounds(&Ledger) -> Bounds);
+    Option<&Records>, all_records(&Ledger) -> _, bounds(&Ledger) -> Bounds, meter_direction(&Ledger, &AssetId, Epoch) -> _, last_reading(&Ledger, &AssetId) ->
+    Option<&_>);
 implements!(Ledger: Debug, Default, Send, Sync);
 calls!(Limit: as_str(Limit) -> &'static str, parse(&str) -> Option<Limit>, range(Limit) -> RangeInclusive<u64>);
 constants!(Limit: ALL: &'static [Limit]);
@@ -1049,7 +1055,8 @@ variants!(Outcome: Refused {refusal: Refusal} Began {cluster: ClusterId, index: 
     contract: ledger::model::contract::Contract, valid_from: Epoch} MeritOrderFrom {index: u64, contracts: Vec<ledger::model::contract::Contract>, valid_from:
     Epoch} Totals {index: u64, first: u32, count: u32, booked: u32, late: u32} Reading {index: u64, meter: AssetId, reading: Reading, processed: bool} Rules
     {index: u64, rules: u32} Node {index: u64} Batch {index: u64, count: u32} Access {index: u64} Pending {index: u64, action: Digest, missing: Missing}
-    Deferred {index: u64, action: Digest, valid_from: Epoch, missing: Missing} Market {index: u64, valid_from: Epoch});
+    Deferred {index: u64, action: Digest, valid_from: Epoch, missing: Missing} Market {index: u64, valid_from: Epoch} Reading {index: u64, meter: AssetId,
+    reading: _, processed: bool});
 calls!(Outstanding: is_empty(&Outstanding) -> bool);
 implements!(Outstanding: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
 reads!(Outstanding: due: BTreeSet<AssetId>, held: BTreeSet<AssetId>, held_partners: BTreeSet<(AssetId, AssetId)>);
@@ -1076,7 +1083,8 @@ variants!(Refusal: UnknownAsset {asset: AssetId} UnknownContract {contract: Cont
     DocumentConflict {next: u32} RunConflict {next: u32} RunOutdated {} RunUnconfirmed {} BeyondHorizon {epoch: Epoch, last: Epoch} OverBudget {used: u64,
     needed: u64, budget: u64} AwaitingSeals {used: u64, needed: u64, budget: u64} TooManyOutcomes {seconds: u64} KeyWithoutLimits {} Market {refusal:
     MarketRefusal} CoveredByTotals {meter: AssetId, first: Epoch, last: Epoch, time: Timestamp, reading: Wh} CoveredByReadings {meter: AssetId, epoch: Epoch,
-    label: Label, flow: ledger::model::flow::Flow} ReadingUnfinished {meter: AssetId, epoch: Epoch});
+    label: Label, flow: ledger::model::flow::Flow} ReadingUnfinished {meter: AssetId, epoch: Epoch} ContractChanged {contract: ContractId, newest: ContractId}
+    ContractEnded {contract: ContractId, epoch: Epoch} LaterChange {contract: ContractId, epoch: Epoch});
 implements!(Revision: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
 calls!(Role: as_str(Role) -> &'static str, parse(&str) -> Option<Role>, is_granted_by_operator(Role) -> bool, grantors(Role) -> &'static str);
 constants!(Role: ALL: &'static [Role]);
@@ -1442,7 +1450,7 @@ calls!(Rule: upstream_from(&Rule) -> AssetId, upstream_to(&Rule) -> AssetId);
 implements!(Rule: Canonical, Clone, Debug, Default, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(ledger::model::by_epoch: ByEpoch);
 constants!(ledger::model::contract: WHOLE_SHARE: u32, LAST_PRIORITY: i64);
-items!(ledger::model::contract: Change Contract ContractId Delivery Direction LAST_PRIORITY Record Status Terms WHOLE_SHARE);
+items!(ledger::model::contract: Change Contract ContractId Delivery Direction LAST_PRIORITY Record Status Terms WHOLE_SHARE ppa);
 calls!(Change: as_str(Change) -> &'static str, parse(&str) -> Option<Change>, from(Change, Status) -> Option<Status>);
 constants!(Change: ALL: &'static [Change]);
 implements!(Change: Canonical, Clone, Copy, Debug, DeserializeOwned, Display, Eq, Hash, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
@@ -1472,6 +1480,13 @@ builds!(Terms: id: ContractId, asset: AssetId, partner: AssetId, direction: ledg
     energy: Wh, load_min: Wh, load_max: Option<Wh>, energy_total: Option<Wh>, valid_from: Option<Epoch>, valid_until: Option<Epoch>, price: MicroCurrency);
 calls!(Terms: valid_in(&Terms, Epoch) -> bool, digest(&Terms, u64) -> Digest, negative(&Terms) -> Option<&'static str>);
 implements!(Terms: Canonical, Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(ledger::model::contract::ppa: Ppa Replacement);
+calls!(Ppa: terms(Ppa) -> &'_ Terms, age(Ppa) -> u32, versions(Ppa) -> _, newest(Ppa) -> &'_ Terms, terms_in(Ppa, Epoch) -> &'_ Terms, as_of(Ppa, Epoch) ->
+    ledger::model::contract::Contract, statuses(Ppa) -> ByEpoch<Status>, priorities(Ppa) -> ByEpoch<i64>, cancelled_from(Ppa) -> Option<Epoch>, lifetime(Ppa) ->
+    Range<u64>);
+implements!(Ppa: Clone, Copy, Debug, Send, Sync);
+builds!(Replacement: contract: ContractId, new_id: ContractId, price: MicroCurrency, energy: Wh, valid_from: Option<Epoch>, drop_later: bool);
+implements!(Replacement: Canonical, Clone, Debug, Eq, PartialEq, Send, Sync);
 calls!(ledger::model::estimate: is_mark(&str, i64) -> bool);
 items!(ledger::model::estimate: Estimates is_mark);
 calls!(Estimates: of(&AssetId, Vec<&'_ Statement>) -> Estimates, add(&mut Estimates, &str, i64) -> (), any(&Estimates) -> bool, has(&Estimates, &str) -> bool,
@@ -1950,7 +1965,7 @@ calls!(Bill: render(&Bill, Format) -> String, of(&proofs::bill::Proof) -> Result
 implements!(Bill: Clone, Debug, Eq, PartialEq, Send, Serialize, Sync);
 constants!(Format: ALL: [Format; 4]);
 implements!(Format: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-variants!(Format: Text {} Csv {} Html {} Json {});
+variants!(Format: Text {} Csv {} Html {} Json {} Invoice {});
 implements!(Invalid: Clone, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
 builds!(Period: first: Epoch, last: Epoch, zone: String);
 calls!(Period: parse(Option<&str>, (Option<&str>, Option<&str>), &str, u64) -> Result<Period, PeriodError>);
@@ -2076,8 +2091,8 @@ implements!(SetRule: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(SetRule: asset_id: String, approvals: u32, auditors: Option<Vec<String>>);
 constants!(protocol::request::balancing: METERED_EPOCH: Param, LABEL: Param);
 items!(protocol::request::balancing: AddRoster AddSettlement AddSettlements Assets Balance Bill Correct Course DecodeSeal Epoch Epochs GetUpstream IsSealed
-    Journal LABEL Late LatestBalances METERED_EPOCH Peers Proof Seal SealEpoch SealEpochs SealedBalance SetSettlement SetSettlements Statements
-    UnsealedBalance);
+    Journal LABEL Late LatestBalances METERED_EPOCH Peers Proof Seal SealEpoch SealEpochs SealedBalance SetSettlement SetSettlements Statements UnsealedBalance
+    Metered);
 calls!(AddRoster: new(Vec<String>) -> AddRoster);
 implements!(AddRoster: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(AddRoster: meters: Vec<String>);
@@ -2122,6 +2137,9 @@ reads!(Late: asset_id: Option<String>, epoch: Option<u64>, offset: Option<usize>
 calls!(LatestBalances: n(LatestBalances, usize) -> LatestBalances, before(LatestBalances, u64) -> LatestBalances);
 implements!(LatestBalances: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(LatestBalances: asset_id: String, n: Option<usize>, before: Option<u64>);
+calls!(protocol::request::balancing::Metered: new(Vec<String>, Vec<u64>) -> protocol::request::balancing::Metered);
+implements!(protocol::request::balancing::Metered: Call, Clone, Debug, Send, Serialize, Sync);
+reads!(protocol::request::balancing::Metered: assets: Vec<String>, epochs: Vec<u64>);
 calls!(Peers: offset(Peers, usize) -> Peers, limit(Peers, usize) -> Peers);
 implements!(Peers: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Peers: asset_id: String, offset: Option<usize>, limit: Option<usize>);
@@ -2204,7 +2222,7 @@ constants!(protocol::request::contract: OWNER: Param, PARTNER: Param, DIRECTION:
     Param, LOAD_MIN: Param, LOAD_MAX: Param, ENERGY_TOTAL: Param, FIRST_EPOCH: Param, LAST_EPOCH: Param, PRICE: Param, BALANCED: Param, FULFILLMENT: Param,
     LAST_CLEARED_EPOCH: Param, CONTRACT: Param);
 items!(protocol::request::contract: Activate Add AddMany BALANCED CONTRACT Cancel Confirm DELIVERY DIRECTION ENERGY ENERGY_TOTAL FIRST_EPOCH FULFILLMENT Get
-    LAST_CLEARED_EPOCH LAST_EPOCH LOAD_MAX LOAD_MIN List NEW_ID OWNER PARTNER PRICE PRIORITY Priority Propose SHARE Suspend);
+    LAST_CLEARED_EPOCH LAST_EPOCH LOAD_MAX LOAD_MIN List NEW_ID OWNER PARTNER PRICE PRIORITY Priority Propose SHARE Suspend History Replace);
 calls!(Activate: valid_from(Activate, u64) -> Activate);
 implements!(Activate: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Activate: contract_id: String, valid_from: Option<u64>);
@@ -2232,6 +2250,10 @@ reads!(Confirm: contract_id: String, valid_from: Option<u64>, terms: Option<Stri
 calls!(protocol::request::contract::Get: epoch(protocol::request::contract::Get, u64) -> protocol::request::contract::Get);
 implements!(protocol::request::contract::Get: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(protocol::request::contract::Get: contract_id: String, epoch: Option<u64>);
+calls!(protocol::request::contract::History: new() -> protocol::request::contract::History, limit(protocol::request::contract::History, usize) ->
+    protocol::request::contract::History, offset(protocol::request::contract::History, usize) -> protocol::request::contract::History);
+implements!(protocol::request::contract::History: Call, Clone, Debug, Send, Serialize, Sync);
+reads!(protocol::request::contract::History: asset_id: Option<String>, contract_id: Option<String>, limit: Option<usize>, offset: Option<usize>);
 calls!(protocol::request::contract::List: new() -> protocol::request::contract::List, epoch(protocol::request::contract::List, u64) ->
     protocol::request::contract::List, limit(protocol::request::contract::List, usize) -> protocol::request::contract::List,
     offset(protocol::request::contract::List, usize) -> protocol::request::contract::List);
@@ -2249,6 +2271,9 @@ reads!(Propose: asset_id: String, partner_id: String, direction: String, energy:
     Option<protocol::request::contract::Priority>, delivery: Option<String>, share: Option<f64>, load_min: Option<i64>, load_max: Option<i64>, energy_total:
     Option<i64>, valid_from: Option<u64>, valid_until: Option<u64>, price: Option<i64>, balanced: Option<i64>, fulfillment: Option<serde_json::Value>,
     last_cleared_epoch: Option<serde_json::Value>, notice: Option<u64>);
+calls!(Replace: valid_from(Replace, u64) -> Replace, drop_later(Replace, bool) -> Replace);
+implements!(Replace: Call, Clone, Debug, Send, Serialize, Sync);
+reads!(Replace: contract_id: String, new_id: String, price: i64, energy: i64, valid_from: Option<u64>, drop_later: Option<bool>);
 calls!(Suspend: valid_from(Suspend, u64) -> Suspend);
 implements!(Suspend: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Suspend: contract_id: String, valid_from: Option<u64>);
@@ -2338,7 +2363,7 @@ calls!(Sum: exact(Sum) -> Option<i64>);
 implements!(Sum: Clone, Copy, Debug, Default, DeserializeOwned, Display, Eq, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
 reads!(Sum: 0: i128);
 implements!(protocol::response::Text: Clone, Debug, Deref, DeserializeOwned, Display, Eq, Hash, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
-items!(protocol::response::books: asset audit balance bill community contract epoch market metering proof run seal statement write);
+items!(protocol::response::books: asset audit balance bill community contract epoch market metering proof run seal statement write ppa);
 items!(protocol::response::books::asset: Asset);
 implements!(protocol::response::books::asset::Asset: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(protocol::response::books::asset::Asset: metadata: Object, id: String, r#type: Option<String>, balancerule: Rule);
@@ -2396,7 +2421,8 @@ implements!(RecordedRuns: Clone, Debug, DeserializeOwned, Send, Serialize, Sync)
 reads!(RecordedRuns: runs: Vec<ListedRun>);
 items!(protocol::response::books::contract: Contract ContractFields Disclosure Offer WrittenContract);
 implements!(protocol::response::books::contract::Contract: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-reads!(protocol::response::books::contract::Contract: fields: ContractFields, age: Option<u32>, offer: Option<protocol::response::books::contract::Offer>);
+reads!(protocol::response::books::contract::Contract: fields: ContractFields, age: Option<u32>, offer: Option<protocol::response::books::contract::Offer>,
+    version_id: Option<String>, note: Option<String>);
 implements!(ContractFields: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(ContractFields: id: String, asset: String, partner: String, direction: String, status: String, priority: i64, delivery: String, energy: i64, load_min:
     i64, load_max: Option<i64>, energy_total: Option<i64>, valid_from: Option<u64>, valid_until: Option<u64>, price: i64, balanced: Sum, share:
@@ -2469,6 +2495,16 @@ implements!(Ignored: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, 
 variants!(Ignored: Repeated {} NotNewer {} Lower {});
 implements!(Tariffs: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Tariffs: virtual_1: Option<Sum>, virtual_2: Option<Sum>, co2eq: Sum);
+items!(protocol::response::books::ppa: DatedPriority DatedStatus Ppa Version);
+implements!(DatedPriority: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
+reads!(DatedPriority: valid_from: u64, priority: i64);
+implements!(DatedStatus: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
+reads!(DatedStatus: valid_from: u64, status: String);
+implements!(protocol::response::books::ppa::Ppa: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
+reads!(protocol::response::books::ppa::Ppa: current: protocol::response::books::contract::Contract, cancelled_from: Option<u64>, statuses: Vec<DatedStatus>,
+    priorities: Vec<DatedPriority>, versions: Vec<Version>);
+implements!(Version: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
+reads!(Version: id: String, valid_from: u64, price: i64, energy: i64, dropped: bool);
 items!(protocol::response::books::proof: DecodedSeal SealProof EncodedLinks);
 implements!(DecodedSeal: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(DecodedSeal: claims: serde_json::Value, verified: bool, node: Option<NodeId>);
@@ -2509,19 +2545,23 @@ implements!(protocol::response::books::seal::Held: Clone, Debug, DeserializeOwne
 reads!(protocol::response::books::seal::Held: asset_id: String, code: String);
 implements!(SealName: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(SealName: asset: protocol::response::Text, digest: Hex, epoch: u64, version: u32);
-items!(protocol::response::books::statement: Booking Journal);
+items!(protocol::response::books::statement: Booking Journal MeteredAmount MeteredEpoch);
 implements!(Booking: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Booking: asset_id: Option<protocol::response::Text>, back: bool, co2eq: i64, contract_id: Option<protocol::response::Text>, energy: i64, epoch: u64,
     from: protocol::response::Text, id: StatementId, is_upstream: Option<bool>, kind: protocol::response::Text, label: protocol::response::Text, meter:
     Option<protocol::response::Text>, sealed: Option<bool>, time: Option<u64>, to: protocol::response::Text, value: Option<i64>);
 implements!(protocol::response::books::statement::Journal: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(protocol::response::books::statement::Journal: statements: Vec<Booking>, version: Option<u32>, watermark: u64);
+implements!(MeteredAmount: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
+reads!(MeteredAmount: co2eq: i64, drawn: i64, label: protocol::response::Text, meter: protocol::response::Text);
+implements!(MeteredEpoch: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
+reads!(MeteredEpoch: epoch: u64, statements: Vec<MeteredAmount>);
 items!(protocol::response::books::write: Accepted AcceptedContracts AcceptedItems AcceptedOrders Approved AutosealResult Missing Pending Roster Rules SealId Set
     SetMany Settled Written);
 implements!(Accepted: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(Accepted: index: u64, accepted: u32, autoseals: Vec<AutosealResult>, note: Option<String>);
 implements!(AcceptedContracts: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-reads!(AcceptedContracts: index: u64, accepted: u32, contract_ids: Vec<String>);
+reads!(AcceptedContracts: index: u64, accepted: u32, contract_ids: Vec<String>, note: Option<String>);
 implements!(AcceptedItems: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(AcceptedItems: index: u64, accepted: u32);
 implements!(AcceptedOrders: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
