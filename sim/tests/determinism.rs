@@ -76,12 +76,13 @@ fn compare(sims: [&str; 2], replicas: u64, product: u64, virtual_s: &str) {
     let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
     // TLS session keys don't come from the seed, so this checks that they don't affect the trace.
     let seeds = seeds.chain((0..product).map(|seed| ("run --parties", seed)));
-    let traces = child::each(seeds, 2, |(command, seed)| {
-        let [first, second] = sims.map(|sim| trace(sim, command, seed, virtual_s));
+    let traces = BTreeSet::from_iter(seeds.map(|(command, seed)| {
+        // Seeds differ widely in length, so a seed's two runs use two cores better than two seeds do.
+        let runs = child::each(sims, 2, |sim| Ok(trace(sim, command, seed, virtual_s)));
+        let [first, second] = runs.expect("no error").try_into().expect("two traces");
         assert_eq!(first, second, "{command} --seed {seed}");
-        Ok(first)
-    });
-    let traces = BTreeSet::from_iter(traces.expect("no error"));
+        first
+    }));
     assert_eq!(
         traces.len() as u64,
         replicas + 2 * product,
