@@ -1,12 +1,11 @@
 //! Two runs of a seed give byte-identical traces, in one process and in two, so every failure can be reproduced.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 use sim::case::Case;
 use sim::harness::raft_only;
 use sim::harness::run::OutputArgs;
-use sim::support::child;
 
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
@@ -76,13 +75,17 @@ fn compare(sims: [&str; 2], replicas: u64, product: u64, virtual_s: &str) {
     let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
     // TLS session keys don't come from the seed, so this checks that they don't affect the trace.
     let seeds = seeds.chain((0..product).map(|seed| ("run --parties", seed)));
-    let traces = BTreeSet::from_iter(seeds.map(|(command, seed)| {
-        // Seeds differ widely in length, so a seed's two runs use two cores better than two seeds do.
-        let runs = child::each(sims, 2, |sim| Ok(trace(sim, command, seed, virtual_s)));
-        let [first, second] = runs.expect("no error").try_into().expect("two traces");
-        assert_eq!(first, second, "{command} --seed {seed}");
-        first
-    }));
+    let run = |sim, (command, seed)| ((command, seed), trace(sim, command, seed, virtual_s));
+    // Each simulator has a core. They take the seeds in opposite orders, because runs that start together could hide a use of the real clock.
+    let (first, second) = std::thread::scope(|scope| {
+        let first = scope.spawn(|| BTreeMap::from_iter(seeds.clone().map(|seed| run(sims[0], seed))));
+        let second = BTreeMap::from_iter(seeds.clone().rev().map(|seed| run(sims[1], seed)));
+        (first.join().expect("the first simulator's traces"), second)
+    });
+    for key @ (command, seed) in seeds {
+        assert_eq!(first[&key], second[&key], "{command} --seed {seed}");
+    }
+    let traces = BTreeSet::from_iter(first.values());
     assert_eq!(
         traces.len() as u64,
         replicas + 2 * product,
