@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use ledger::state::ledger::CheckedEpochs;
-use ledger::{Action, Applied, Body, Digest, Entry, Event, Ledger, NodeId, Outcome, Refusal};
+use ledger::{Action, Applied, Body, Digest, Entry, Envelope, Event, Ledger, NodeId, Outcome, Refusal};
 use parking_lot::RwLock;
 use raft::{
     Attachments, BoxFuture, Capture, Committed, Payload, Position, RestoreError, SnapshotVerifier,
@@ -37,7 +37,7 @@ use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
 
 /// The maximum number of blocks for which conflicting signatures are tracked.
-const CONTRADICTED: usize = 1024;
+const MAX_CONTRADICTED: usize = 1024;
 
 /// A seal is about as much work as this many bytes of settlements, both to replay and for the actors. Towards a snapshot, each
 /// statement that sealing books counts the same.
@@ -96,7 +96,7 @@ impl Machine {
     }
 
     /// Applies an entry. Returns whether it certified any blocks.
-    fn entry(&mut self, ledger: &mut Ledger, index: u64, bytes: &Bytes) -> bool {
+    fn apply_entry(&mut self, ledger: &mut Ledger, index: u64, bytes: &Bytes) -> bool {
         let entry = match self.decode(index, bytes) {
             Ok(entry) => entry,
             Err(error) => {
@@ -105,47 +105,69 @@ impl Machine {
                 return false;
             }
         };
-        let falsify = self.falsify.as_ref().filter(|(wrong, _)| index >= wrong.from);
-        let applied = match falsify.map(|(wrong, key)| (wrong.what, key)) {
-            Some((Misbehaviour::Books, key)) => {
-                let falsified = byzantine::entry(ledger, &entry, key, self.cluster);
-                ledger.apply(index, &falsified)
-            }
-            Some((Misbehaviour::Seals, _)) => {
-                let mut applied = ledger.apply(index, &entry);
-                byzantine::seals(&mut applied);
-                applied
-            }
-            // Sealing takes time in proportion to the number of assets, so it runs off the executor, where it can't delay heartbeats.
-            _ if seals_epoch(&entry) => raft::block_in_place(|| match ledger.is_large_seal(&entry) {
-                true => self.view.with_copy(ledger, |ledger| ledger.apply(index, &entry)),
-                false => ledger.apply(index, &entry),
-            }),
-            // Clearing a large order book could delay heartbeats too.
-            _ if ledger
-                .next_gate()
-                .is_some_and(|gate| gate <= entry.at.max(ledger.now())) =>
-            {
-                raft::block_in_place(|| ledger.apply(index, &entry))
-            }
-            _ => ledger.apply(index, &entry),
+
+        let applied = match self.apply_falsified(ledger, index, &entry) {
+            Some(applied) => applied,
+            None => self.apply_to_ledger(ledger, index, &entry),
         };
+
+        // Update the status before answering, so that a client never reads a status that is older than its receipt.
         self.status_cell.update(ledger);
         self.check_genesis(&entry, &applied);
         self.check_attestations(ledger, &applied);
-        let envelopes = match &entry.body {
-            Body::Envelopes { envelopes } => &envelopes[..],
-            Body::Genesis { .. }
-            | Body::GenesisWithRules { .. }
-            | Body::Attestations { .. }
-            | Body::Tick {}
-            | Body::Jump {}
-            | Body::Checkpoint {}
-            | Body::EmptyBlock {} => &[],
-        };
+
+        let envelopes = envelopes_of(&entry);
         log_progress(envelopes.len(), &applied);
+        self.answer_requests(ledger, index, envelopes, &applied);
+
+        let has_certified = !applied.certified.is_empty();
+        self.publish(ledger, entry, applied, bytes.len() as u64);
+        has_certified
+    }
+
+    /// Sealing an epoch and clearing an order book can take long. They run off the executor, where they can't delay heartbeats.
+    fn apply_to_ledger(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Applied {
+        if seals_epoch(entry) {
+            return raft::block_in_place(|| {
+                if ledger.is_large_seal(entry) {
+                    self.view.with_copy(ledger, |ledger| ledger.apply(index, entry))
+                } else {
+                    ledger.apply(index, entry)
+                }
+            });
+        }
+
+        let now = entry.at.max(ledger.now());
+        let clears_market = ledger.next_gate().is_some_and(|gate| gate <= now);
+        raft::block_in_place_if(clears_market, || ledger.apply(index, entry))
+    }
+
+    /// For demonstrations: applies an entry wrongly. Returns `None`, and applies nothing, unless this node was told to.
+    fn apply_falsified(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Option<Applied> {
+        let (fault, key) = self.falsify.as_ref()?;
+        if index < fault.from {
+            return None;
+        }
+
+        match fault.what {
+            Misbehaviour::Books => {
+                let falsified = byzantine::entry(ledger, entry, key, self.cluster);
+                Some(ledger.apply(index, &falsified))
+            }
+            Misbehaviour::Seals => {
+                let mut applied = ledger.apply(index, entry);
+                byzantine::seals(&mut applied);
+                Some(applied)
+            }
+            _ => None,
+        }
+    }
+
+    /// Gives each envelope's outcome to the rate limiter, and to the requests that wait for it on this node.
+    fn answer_requests(&self, ledger: &Ledger, index: u64, envelopes: &[Envelope], applied: &Applied) {
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
             self.rates.applied(ledger, envelope, &answer.outcome);
+
             let completion = Completion {
                 envelope: &answer.envelope,
                 signature: Some(&envelope.signature),
@@ -159,18 +181,44 @@ impl Machine {
                 now: applied.now,
             });
         }
-        let certified = !applied.certified.is_empty();
+    }
+
+    /// Completes the waiting requests whose entries a snapshot covers, because this node will never apply those entries.
+    fn answer_covered_requests(&self, ledger: &Ledger, index: u64) {
+        for envelope in self.waiters.pending() {
+            let Some((action, outcome)) = ledger.remembered(&envelope) else {
+                continue;
+            };
+
+            let receipt = Receipt {
+                index: outcome.index().unwrap_or(index),
+                position: 0,
+                outcome: outcome.clone(),
+                duplicate: true,
+                now: ledger.now(),
+            };
+            let completion = Completion {
+                envelope: &envelope,
+                signature: None,
+                action: Some(&action),
+            };
+            self.waiters.deliver(&completion, || receipt);
+        }
+    }
+
+    /// Passes an applied entry to the event stream, and to the actors, which recompute its seals.
+    fn publish(&mut self, ledger: &Ledger, entry: Entry, applied: Applied, entry_bytes: u64) {
         let seals = applied.block.as_ref().map_or(0, |header| u64::from(header.count));
         self.sealing_work += (seals + booked_by_sealing(&applied)) * SEAL_BYTES;
-        let cleared = cleared_bytes(&applied) as u64;
+        let backlog_bytes = entry_bytes + seals * SEAL_BYTES + cleared_bytes(&applied) as u64;
+
         let applied = Arc::new(applied);
         self.events.put_entry(Arc::clone(&applied), ledger.state());
         self.feed(ApplyEvent::Applied {
             entry: Arc::new(entry),
             applied,
-            bytes: bytes.len() as u64 + seals * SEAL_BYTES + cleared,
+            bytes: backlog_bytes,
         });
-        certified
     }
 
     /// Decodes the entries, and loads the archived epochs that they need.
@@ -178,9 +226,13 @@ impl Machine {
         self.decoded.clear();
         let shared = Arc::clone(&self.ledger);
         let ledger = shared.read();
+
+        // Pause first, so that an epoch which is in memory now is still there when the batch is applied.
         self.archive.pause_evictions();
+
         // With an empty archive there is nothing to load, so skip decoding the entries.
         ledger.archived_epochs().next()?;
+
         for committed in batch {
             if let Payload::App(bytes) = &committed.payload
                 && let Ok(entry) = Entry::decode(bytes)
@@ -188,36 +240,59 @@ impl Machine {
                 self.decoded.push_back((committed.index, entry));
             }
         }
+
         let needed = ledger.needs_of_all(self.decoded.iter().map(|(_, entry)| entry));
+        if needed.is_empty() {
+            return None;
+        }
+
         let archive = Arc::clone(&self.archive);
-        (!needed.is_empty())
-            .then(|| -> BoxFuture<'static, _> { Box::pin(async move { archive.load(needed).await }) })
+        Some(Box::pin(async move { archive.load(needed).await }))
+    }
+
+    /// Hands the ledger what the node knew before its restart. The ledger takes it only in the state for which it holds.
+    fn offer_checked_epochs(&mut self, ledger: &mut Ledger) {
+        let Some(known) = &self.checked_epochs else {
+            return;
+        };
+        if ledger.adopt_checked_epochs(known) {
+            self.checked_epochs = None;
+        }
     }
 
     fn feed(&self, event: ApplyEvent) {
+        // Count the event before sending it, because the actors subtract it when they are done.
         self.backlog.add(event.bytes());
+
         // Sending fails only if the actors have stopped, as they do at shutdown.
         let _ = self.actors.send(event);
     }
 
+    /// Reports a log that belongs to another cluster.
     fn check_genesis(&self, entry: &Entry, applied: &Applied) {
-        if let (Body::Genesis { .. } | Body::GenesisWithRules { .. }, Some(Outcome::Began { cluster, .. })) =
-            (&entry.body, &applied.outcome)
-            && *cluster != self.cluster
-        {
-            let message = format!(
-                "the log begins with the genesis of cluster {cluster}, but this node was started for {}",
-                self.cluster
-            );
-            tracing::error!(message);
-            self.foreign.send_replace(Some(message));
+        if !matches!(entry.body, Body::Genesis { .. } | Body::GenesisWithRules { .. }) {
+            return;
         }
+        let Some(Outcome::Began { cluster, .. }) = &applied.outcome else {
+            return;
+        };
+        if *cluster == self.cluster {
+            return;
+        }
+
+        let message = format!(
+            "the log begins with the genesis of cluster {cluster}, but this node was started for {}",
+            self.cluster
+        );
+        tracing::error!(message);
+        self.foreign.send_replace(Some(message));
     }
 
     /// Checks for a quorum that signed a different header or a block unknown here, which means that this ledger is wrong.
     fn check_attestations(&mut self, ledger: &Ledger, applied: &Applied) {
         for answer in &applied.attestations {
-            let (block, node) = (answer.index, answer.node);
+            let block = answer.index;
+            let node = answer.node;
             let differs = match &answer.result {
                 Err(Refusal::HeaderDiffers { .. }) => true,
                 Err(Refusal::UnknownBlock { .. }) => block < applied.index,
@@ -226,6 +301,7 @@ impl Machine {
             if !differs {
                 continue;
             }
+
             tracing::warn!(
                 node,
                 block,
@@ -233,6 +309,8 @@ impl Machine {
             );
             let signers = self.contradicted.entry(block).or_default();
             signers.insert(node);
+
+            // Fewer signers may be wrong themselves, and must not be able to silence this node.
             let voters = ledger.block(block).map_or(ledger.voters(), |block| &block.voters);
             if voters.certified_by(signers) {
                 let message =
@@ -240,11 +318,12 @@ impl Machine {
                 self.alarms.raise(block, message);
             }
         }
+
         // Stop tracking certified blocks, which no quorum can contradict any more. Of the others keep the newest, to bound memory.
         if let Some(newest) = applied.certified.last() {
             self.contradicted = self.contradicted.split_off(&(newest + 1));
         }
-        while self.contradicted.len() > CONTRADICTED {
+        while self.contradicted.len() > MAX_CONTRADICTED {
             self.contradicted.pop_first();
         }
     }
@@ -281,10 +360,10 @@ impl StateMachine for Machine {
             );
             return Some(Box::pin(async move { Err(io::Error::other(message)) }));
         }
-        match (
-            self.kept_log.as_ref().and_then(KeptLog::flush),
-            self.load_epochs(batch),
-        ) {
+
+        let flush = self.kept_log.as_ref().and_then(KeptLog::flush);
+        let load = self.load_epochs(batch);
+        match (flush, load) {
             (Some(flush), Some(load)) => Some(Box::pin(async move { flush.await.and(load.await) })),
             (flush, load) => flush.or(load),
         }
@@ -293,22 +372,25 @@ impl StateMachine for Machine {
     fn apply(&mut self, batch: Vec<Committed>) {
         let shared = Arc::clone(&self.ledger);
         let mut ledger = shared.write();
+
         let mut certified = false;
         for committed in batch {
             if let Some(log) = &self.kept_log {
                 log.push(committed.index, &Record::Entry(committed.payload.clone()));
             }
+
             match committed.payload {
-                Payload::App(bytes) => certified |= self.entry(&mut ledger, committed.index, &bytes),
+                Payload::App(bytes) => certified |= self.apply_entry(&mut ledger, committed.index, &bytes),
                 Payload::Membership(configs) => ledger.apply_membership(committed.index, configs),
                 Payload::Blank => ledger.apply_blank(committed.index),
             }
+
             self.status_cell.set_applied_term(committed.term);
             self.archive.plan(&mut ledger);
             self.peer_keys.publish(&ledger);
-            self.checked_epochs
-                .take_if(|known| ledger.adopt_checked_epochs(known));
+            self.offer_checked_epochs(&mut ledger);
         }
+
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
         prepare_sealing(&mut ledger, &self.view);
@@ -374,44 +456,33 @@ impl StateMachine for Machine {
 
     fn restore_at(&mut self, snapshot: Bytes, position: &Position) -> Result<(), RestoreError> {
         let index = position.index();
+
+        // Verify before changing anything, so that a refused snapshot leaves the node as it was.
         let Snapshot {
             ledger: restored,
             kept,
             ..
         } = self.verifier.open(&snapshot, position).map_err(RestoreError)?;
-        if let (Some(log), Some(kept)) = (&self.kept_log, kept) {
+
+        if let Some(log) = &self.kept_log
+            && let Some(kept) = kept
+        {
             log.replace(kept);
         }
         self.certifier.follow(&restored);
         let origin = RestorePoint::of(&restored);
+
         let shared = Arc::clone(&self.ledger);
         let mut ledger = shared.write();
         *ledger = restored;
         self.status_cell.update(&ledger);
-        // Complete the waiting requests whose entries the snapshot covers, because this node will never apply those entries.
-        for envelope in self.waiters.pending() {
-            if let Some((action, outcome)) = ledger.remembered(&envelope) {
-                let receipt = Receipt {
-                    index: outcome.index().unwrap_or(index),
-                    position: 0,
-                    outcome: outcome.clone(),
-                    duplicate: true,
-                    now: ledger.now(),
-                };
-                let completion = Completion {
-                    envelope: &envelope,
-                    signature: None,
-                    action: Some(&action),
-                };
-                self.waiters.deliver(&completion, || receipt);
-            }
-        }
+        self.answer_covered_requests(&ledger, index);
+
         self.peer_keys.publish(&ledger);
         self.events.skip_to(index, ledger.state());
         self.feed(ApplyEvent::Restored(origin));
         self.archive.restored(&mut ledger);
-        self.checked_epochs
-            .take_if(|known| ledger.adopt_checked_epochs(known));
+        self.offer_checked_epochs(&mut ledger);
         Ok(())
     }
 }
@@ -424,7 +495,12 @@ fn prepare_sealing(ledger: &mut Ledger, view: &ReadView) {
     {
         done += step.size();
         if step.size() >= PREPARED_PER_BATCH {
-            let run = |ledger: &mut Ledger| ledger.next_preparation().map(|step| step.run());
+            // The step borrows the ledger, so it is taken again once the view has made its copy.
+            let run = |ledger: &mut Ledger| {
+                if let Some(step) = ledger.next_preparation() {
+                    step.run();
+                }
+            };
             raft::block_in_place(|| view.with_copy(ledger, run));
         } else {
             raft::block_in_place_if(step.size() >= LARGE_STEP, || step.run());
@@ -434,24 +510,37 @@ fn prepare_sealing(ledger: &mut Ledger, view: &ReadView) {
 
 /// The number of statements that an entry's sealing booked.
 fn booked_by_sealing(applied: &Applied) -> u64 {
+    if applied.block.is_none() {
+        return 0;
+    }
+
     let count = |event: &Event| match event {
         Event::Sealed(sealed) => sealed.statements().count() as u64,
         Event::Booked { statement } => u64::from(statement.contract().is_some()),
         _ => 0,
     };
-    applied
-        .block
-        .as_ref()
-        .map_or(0, |_| applied.events.iter().map(count).sum())
+    applied.events.iter().map(count).sum()
+}
+
+/// The signed requests in an entry.
+fn envelopes_of(entry: &Entry) -> &[Envelope] {
+    match &entry.body {
+        Body::Envelopes { envelopes } => envelopes,
+        Body::Genesis { .. }
+        | Body::GenesisWithRules { .. }
+        | Body::Attestations { .. }
+        | Body::Tick {}
+        | Body::Jump {}
+        | Body::Checkpoint {}
+        | Body::EmptyBlock {} => &[],
+    }
 }
 
 /// Whether an entry seals a whole epoch.
 fn seals_epoch(entry: &Entry) -> bool {
-    let Body::Envelopes { envelopes } = &entry.body else {
-        return false;
-    };
-    let seals = |envelope: &ledger::Envelope| matches!(envelope.action, Action::SealEpoch { .. });
-    envelopes.iter().any(seals)
+    envelopes_of(entry)
+        .iter()
+        .any(|envelope| matches!(envelope.action, Action::SealEpoch { .. }))
 }
 
 #[cfg(test)]

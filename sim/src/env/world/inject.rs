@@ -42,6 +42,7 @@ impl World {
             .map(|host| host.disk().faults())
             .unwrap_or_default();
         let is_hung = self.node(node).is_some_and(|host| host.disk().is_hung());
+
         match fault {
             Fault::Start(_) => running || self.node(node).is_none(),
             Fault::Crash { .. } | Fault::Restart(_) | Fault::ZeroLogEnd(_) => !running,
@@ -61,22 +62,9 @@ impl World {
         if let Fault::OnLeader(_, lasts_ms) = fault {
             return self.inject_on_leader(fault, *lasts_ms);
         }
+
         let now = self.time.now_ms();
-        if let Fault::Crash { node, silent, loss } = fault
-            && let Some(host) = self.node(*node)
-            && host.has_started()
-            && !host.is_running()
-        {
-            // The process is already dead, but its unsynced writes are still in the page cache, and this fault keeps it down too.
-            if let Some(loss) = loss {
-                host.disk().crash(*loss);
-            }
-            if *silent {
-                self.net.crash(ip(*node), true);
-            }
-            self.shutting_down.remove(node);
-            self.record(format!("while no process is running: {fault}"));
-            timeline::note(EventKind::Fault(fault.clone()));
+        if self.crash_stopped_host(fault) {
             return Ok(());
         }
         if let Fault::Start(node) = fault
@@ -88,9 +76,12 @@ impl World {
             self.miss_skipped(fault);
             return Ok(());
         }
+
+        // Record the fault first, so that the trace shows it before its effects.
         self.record(fault.to_string());
         timeline::note(EventKind::Fault(fault.clone()));
         self.track(fault);
+
         if let Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) = fault {
             // Cancel a pending restart: the node stays down until it is started explicitly.
             self.shutting_down.remove(node);
@@ -103,46 +94,48 @@ impl World {
             }
             other => self.apply(other),
         }
+
+        // The fault may have run a node's code, and the next lines of the trace are the world's again.
         trace::enter(now, Origin::World);
         Ok(())
     }
 
-    fn apply(&mut self, fault: &Fault) {
-        if let Fault::SlowDisk(node, false) = fault {
-            self.on(*node, |host| host.disk().set_hung(false));
+    /// Applies a crash to a host whose process is already dead. Returns `false`, and does nothing, for any other fault or host.
+    fn crash_stopped_host(&mut self, fault: &Fault) -> bool {
+        let Fault::Crash { node, silent, loss } = fault else {
+            return false;
+        };
+        let Some(host) = self.node(*node) else {
+            return false;
+        };
+        if !host.has_started() || host.is_running() {
+            return false;
         }
+
+        // The process's unsynced writes are still in the page cache, and this fault keeps it down too.
+        if let Some(loss) = loss {
+            host.disk().crash(*loss);
+        }
+        if *silent {
+            self.net.crash(ip(*node), true);
+        }
+        self.shutting_down.remove(node);
+
+        self.record(format!("while no process is running: {fault}"));
+        timeline::note(EventKind::Fault(fault.clone()));
+        true
+    }
+
+    fn apply(&mut self, fault: &Fault) {
         match fault {
+            // The network.
             Fault::Partition(side) => self.cut_off(fault, side),
             Fault::OneWay(from, to) => self.cut(fault, [(ip(*from), ip(*to))]),
             Fault::Cut(a, b) => self.cut(fault, both_ways((ip(*a), ip(*b)))),
-            Fault::IsolateLeader => {
-                if let Some(leader) = (self.leader)() {
-                    self.record(format!("the leader is n{leader}"));
-                    timeline::note(EventKind::Aimed(leader));
-                    self.cut_off(fault, &BTreeSet::from([leader]));
-                }
-            }
-            Fault::Ring => {
-                let node_count = self.nodes.len();
-                self.cut_unless(fault, |a, b| {
-                    (b + 1) % node_count == a || (a + 1) % node_count == b
-                });
-            }
-            Fault::Shatter => {
-                let ips = self.ips(|_| true);
-                for a in &ips {
-                    ips.iter().filter(|b| *b < a).for_each(|b| self.net.reset(*a, *b));
-                }
-                self.cut_unless(fault, |_, _| false);
-            }
-            Fault::Bridge(node) => {
-                let Some(bridge) = self.nodes.iter().position(|host| host.id() == *node) else {
-                    return;
-                };
-                let half_len = (self.nodes.len() - 1) / 2;
-                let half = |i: usize| i - usize::from(i > bridge) < half_len;
-                self.cut_unless(fault, |a, b| a == bridge || b == bridge || half(a) == half(b));
-            }
+            Fault::IsolateLeader => self.cut_off_leader(fault),
+            Fault::Ring => self.ring(fault),
+            Fault::Shatter => self.shatter(fault),
+            Fault::Bridge(node) => self.bridge(fault, *node),
             Fault::Heal => {
                 self.cuts.clear();
                 self.update_undiallable();
@@ -163,17 +156,19 @@ impl World {
                 self.net
                     .set_line(ip(*node), self.ips(|_| true), *property, *value)
             }
-            Fault::LoseFile(node, file) => self.lose_file(fault, *node, *file, |_| Damage::Lose),
-            Fault::ShortenFile(node, file) => self.lose_file(fault, *node, *file, |at| Damage::Cut { at }),
             Fault::Reset(a, b) => self.net.reset(ip(*a), ip(*b)),
             Fault::Lose(a, b) => self.net.lose(ip(*a), ip(*b)),
             Fault::Link(from, to, kind) => self.net.set_quality(ip(*from), ip(*to), quality(*kind)),
+
+            // Combined faults that are aimed at the current leader.
             Fault::BlinkLeader(ms) => self.blink_leader(*ms),
             Fault::HangLeader(ms) => self.hang_leader(*ms),
             Fault::StallFollowers(ms) => self.stall_followers(*ms),
             Fault::RestartFollower(ms) => self.restart_follower(*ms),
             Fault::StrandLeader(ms) => self.strand_leader(*ms),
             Fault::CornerLeader(ms) => self.corner_leader(*ms),
+
+            // Processes, clocks and keys.
             Fault::CrashAtChange => self.pending_change_crashes += 1,
             Fault::Crash { node, silent, loss } => self.on(*node, |host| host.crash(*silent, *loss)),
             Fault::Pause(node, ms) => self.pause(*ms, |id| id == *node),
@@ -190,6 +185,8 @@ impl World {
             }
             Fault::Clock(node, ms) => self.on(*node, |host| host.clock().jump(*ms)),
             Fault::RotateKey(node) => (self.new_key)(*node),
+
+            // Disks and files.
             Fault::FailSync(node) => self.on(*node, |host| host.disk().fail_next_sync()),
             Fault::FailFileSync(node) => self.on(*node, |host| host.disk().fail_next_sync_beside("log")),
             Fault::FailDirSync(node, file) => {
@@ -206,14 +203,7 @@ impl World {
                     host.disk().set_trap_in(file.dir(), *file == FileKind::Log)
                 });
             }
-            Fault::SlowDisk(node, slow) => self.on_disk(*node, |faults| {
-                faults.slow_sync = if *slow {
-                    PerMillion::percent(20)
-                } else {
-                    PerMillion::NEVER
-                };
-                faults.slow_sync_ms = DiskFaults::default().slow_sync_ms;
-            }),
+            Fault::SlowDisk(node, is_slow) => self.set_slow_disk(*node, *is_slow),
             Fault::LateDisk(node, ms) => self.on_disk(*node, |faults| {
                 faults.slow_sync = PerMillion::ALWAYS;
                 faults.slow_sync_ms = ms / 2..=*ms;
@@ -230,6 +220,8 @@ impl World {
             Fault::Latent(node) => self.damage(*node, |disk, path, offset| {
                 disk.spoil(path, offset);
             }),
+            Fault::LoseFile(node, file) => self.lose_file(fault, *node, *file, |_| Damage::Lose),
+            Fault::ShortenFile(node, file) => self.lose_file(fault, *node, *file, |at| Damage::Cut { at }),
             Fault::DamageArchive(node) => self.damage_archive(*node),
             Fault::EmptyDisk(node) => self.on(*node, |host| {
                 host.crash(false, None);
@@ -243,9 +235,68 @@ impl World {
                     });
                 }
             }
+
             // `inject` starts processes itself, and a client carries out the other admin operations.
             _ => {}
         }
+    }
+
+    /// See [`Fault::IsolateLeader`].
+    fn cut_off_leader(&mut self, fault: &Fault) {
+        let Some(leader) = (self.leader)() else { return };
+        self.record(format!("the leader is n{leader}"));
+        timeline::note(EventKind::Aimed(leader));
+
+        self.cut_off(fault, &BTreeSet::from([leader]));
+    }
+
+    /// See [`Fault::Ring`].
+    fn ring(&mut self, fault: &Fault) {
+        let node_count = self.nodes.len();
+        let next = |position: usize| (position + 1) % node_count;
+        self.cut_unless(fault, |a, b| next(a) == b || next(b) == a);
+    }
+
+    /// See [`Fault::Shatter`].
+    fn shatter(&mut self, fault: &Fault) {
+        let ips = self.ips(|_| true);
+        for a in &ips {
+            for b in ips.iter().filter(|b| *b < a) {
+                self.net.reset(*a, *b);
+            }
+        }
+
+        self.cut_unless(fault, |_, _| false);
+    }
+
+    /// See [`Fault::Bridge`].
+    fn bridge(&mut self, fault: &Fault, node: u64) {
+        let Some(bridge) = self.nodes.iter().position(|host| host.id() == node) else {
+            return;
+        };
+
+        // The bridge belongs to neither half, so the nodes after it move up by one.
+        let half_len = (self.nodes.len() - 1) / 2;
+        let in_first_half = |position: usize| position - usize::from(position > bridge) < half_len;
+        self.cut_unless(fault, |a, b| {
+            a == bridge || b == bridge || in_first_half(a) == in_first_half(b)
+        });
+    }
+
+    /// See [`Fault::SlowDisk`]. Its end also releases a disk that hangs.
+    fn set_slow_disk(&mut self, node: u64, is_slow: bool) {
+        if !is_slow {
+            self.on(node, |host| host.disk().set_hung(false));
+        }
+
+        self.on_disk(node, |faults| {
+            faults.slow_sync = if is_slow {
+                PerMillion::percent(20)
+            } else {
+                PerMillion::NEVER
+            };
+            faults.slow_sync_ms = DiskFaults::default().slow_sync_ms;
+        });
     }
 
     /// See [`Fault::Smooth`].
@@ -264,34 +315,44 @@ impl World {
         self.shutting_down.remove(&node);
         let Some(host) = self.node(node) else { return };
         host.crash(false, Some(Loss::Nothing));
-        let (disk, dir) = (host.disk().clone(), kind.dir());
+
+        let disk = host.disk().clone();
+        let dir = kind.dir();
         let finished = |name: &String| !name.ends_with(".spare") && !name.ends_with(".draft");
         let Some(name) = DiskView::list(&disk, dir).into_iter().rfind(finished) else {
             self.miss(fault, "the node was killed, but had no such file");
             return self.record(format!("n{node} has no file in {dir}/ yet"));
         };
+
         let path = format!("{dir}/{name}");
         let content = DiskView::read(&disk, &path, 0, usize::MAX);
         let last = content.iter().rposition(|byte| *byte != 0).unwrap_or(0);
         let damage = how(self.fault_rng.within(0..=last as u64));
         disk.harm(&path, damage);
+
         self.lost_files.insert(node);
         self.record(format!("damaged {path}: {damage}"));
     }
 
     /// Completes a [`Fault::ZeroLogEnd`], if one is waiting for this node's shutdown.
     pub(super) fn zero_log_end(&mut self, node: u64) {
-        let is_due = self.logs_to_zero.remove(&node) && self.now_ms() < self.quiet_from_ms;
-        let Some(disk) = self.node(node).filter(|_| is_due).map(|host| host.disk().clone()) else {
+        let was_waiting = self.logs_to_zero.remove(&node);
+        if !was_waiting || self.now_ms() >= self.quiet_from_ms {
+            return;
+        }
+
+        let Some(disk) = self.node(node).map(|host| host.disk().clone()) else {
             return;
         };
         let Some((path, _)) = disk.files().into_iter().rfind(|(path, _)| path.ends_with(".wal")) else {
             return;
         };
+
         let content = DiskView::read(&disk, &path, 0, usize::MAX);
         let last = content.iter().rposition(|byte| *byte != 0).unwrap_or(0) as u64;
         let at = self.fault_rng.within(SEGMENT_START.min(last)..=last);
         disk.zero_from(&path, at);
+
         self.zeroed_logs.push(node);
         self.lost_files.insert(node);
         self.record(format!("damaged {path}: zeroed from byte {at}"));
@@ -300,8 +361,11 @@ impl World {
     /// Pauses some nodes for `ms`, but not beyond the fault phase.
     fn pause(&mut self, ms: u64, is_paused: impl Fn(u64) -> bool) {
         let ms = self.end_after(ms) - self.now_ms();
-        let paused = self.nodes.iter_mut().filter(|host| is_paused(host.id()));
-        paused.for_each(|host| host.pause(ms));
+        for host in &mut self.nodes {
+            if is_paused(host.id()) {
+                host.pause(ms);
+            }
+        }
     }
 
     /// See [`Fault::StallFollowers`].
@@ -322,9 +386,11 @@ impl World {
         if followers.is_empty() {
             return;
         }
+
         let follower = *self.fault_rng.pick(&followers);
         self.record(format!("the leader is n{leader}; n{follower} will be shut down"));
         self.pause(ms, |id| id != leader && id != follower);
+
         let shutdown_ms = (self.time.now_ms() + STALLED_MS).min(self.quiet_from_ms);
         self.scheduled.push((shutdown_ms, Fault::Restart(follower)));
     }
@@ -333,15 +399,14 @@ impl World {
     fn strand_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
+
         let inbound = self.now_ms()..self.end_after(ms);
         let outbound = self.end_after(STRAND_MS.min(ms))..self.end_after(ms.saturating_add(STRAND_HEALS_MS));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
-        self.parts.extend(others.flat_map(|other| {
-            [
-                (inbound.clone(), Fault::OneWay(other, leader)),
-                (outbound.clone(), Fault::OneWay(leader, other)),
-            ]
-        }));
+        for other in others {
+            self.parts.push((inbound.clone(), Fault::OneWay(other, leader)));
+            self.parts.push((outbound.clone(), Fault::OneWay(leader, other)));
+        }
     }
 
     /// See [`Fault::CornerLeader`]. All effects end by the end of the fault phase.
@@ -350,6 +415,8 @@ impl World {
         let running = self.nodes.iter().filter(|host| host.is_running());
         let running: Vec<u64> = running.map(Host::id).collect();
         let majority = running.len() / 2 + 1;
+
+        // Keep a bare majority of followers connected to each other, of which the leader reaches one.
         let others: Vec<u64> = running.into_iter().filter(|id| *id != leader).collect();
         let (isolated, rest) = others.split_at(others.len().saturating_sub(majority));
         let [unreachable @ .., reachable] = rest else {
@@ -358,28 +425,33 @@ impl World {
         if unreachable.len() < 2 {
             return;
         }
+
         self.record(format!("the leader is n{leader}; it still reaches n{reachable}"));
         let lasts = self.now_ms()..self.end_after(ms);
-        let from_leader = unreachable.iter().map(|other| (leader, *other));
-        let from_isolated = isolated
-            .iter()
-            .flat_map(|node| (self.nodes.iter().map(Host::id)).map(|other| (*node, other)));
-        let cuts = from_leader.chain(from_isolated.filter(|(a, b)| a != b));
-        self.parts
-            .extend(cuts.map(|(a, b)| (lasts.clone(), Fault::Cut(a, b))));
+        for other in unreachable {
+            self.parts.push((lasts.clone(), Fault::Cut(leader, *other)));
+        }
+        for node in isolated {
+            for other in self.nodes.iter().map(Host::id).filter(|id| id != node) {
+                self.parts.push((lasts.clone(), Fault::Cut(*node, other)));
+            }
+        }
     }
 
     /// See [`Fault::HangLeader`]. All effects end by the end of the fault phase.
     fn hang_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
-        let (now, until_ms) = (self.now_ms(), self.end_after(ms));
+
+        let now = self.now_ms();
+        let until_ms = self.end_after(ms);
         self.stall(Stall {
             node: leader,
             until_ms,
             min_sync_ms: 0,
             hangs_ms: until_ms - now,
         });
+
         let cut = now..self.end_after(HANG_CUT_MS.min(ms));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
         self.parts
@@ -390,6 +462,7 @@ impl World {
     fn blink_leader(&mut self, down_ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
+
         let down = (self.time.now_ms() + BLINK_MS).min(self.quiet_from_ms.saturating_sub(1));
         let up = down.saturating_add(down_ms).min(self.quiet_from_ms);
         self.stall(Stall {
@@ -398,11 +471,13 @@ impl World {
             min_sync_ms: 2 * BLINK_MS,
             hangs_ms: 0,
         });
+
         // Either all unsynced writes are lost, or the batch is torn.
         let loss = match self.fault_rng.below(2) {
             0 => Loss::Everything,
             _ => Loss::Some,
         };
+
         // Cut the power, because peers notice a killed process immediately: its port refuses connections.
         self.parts.push((down..up, Fault::power_cut(leader, loss)));
     }
@@ -414,6 +489,7 @@ impl World {
         let Some(host) = self.nodes.iter().find(|host| host.id() == node) else {
             return Vec::new();
         };
+
         let others = || {
             let is_healthy_peer =
                 |host: &&Host| host.id() != node && !self.damaged_nodes.contains(&host.id());
@@ -423,24 +499,34 @@ impl World {
             let holders = others().filter(|other| other.disk().settled(path).as_ref() == Some(content));
             holders.count() >= MIN_INTACT_COPIES
         };
-        let finished = |name: &String| !name.ends_with(".draft");
-        let names = DiskView::list(host.disk(), DIR).into_iter().filter(finished);
-        names
-            .filter_map(|name| {
-                let path = format!("{DIR}/{name}");
-                let content = host.disk().settled(&path).filter(|content| !content.is_empty())?;
-                has_intact_copies(&path, &content).then_some((name, content))
-            })
-            .collect()
+
+        let mut files = Vec::new();
+        for name in DiskView::list(host.disk(), DIR) {
+            if name.ends_with(".draft") {
+                continue;
+            }
+
+            let path = format!("{DIR}/{name}");
+            let Some(content) = host.disk().settled(&path) else {
+                continue;
+            };
+            if !content.is_empty() && has_intact_copies(&path, &content) {
+                files.push((name, content));
+            }
+        }
+        files
     }
 
     /// Damages one of the [`World::damageable`] files, preferring one that was also damaged on another node.
     fn damage_archive(&mut self, node: u64) {
         let files = self.damageable(node);
+        debug_assert!(!files.is_empty(), "`inject` skips the fault without such a file");
+
         let referenced_names = match self.nodes.iter().find(|host| host.id() == node) {
             Some(host) => retention::of_newest_snapshot(host.disk()),
             None => return,
         };
+
         // A restarted process needs the files that its snapshot references; it rewrites the others.
         let referenced: Vec<_> = files
             .iter()
@@ -449,6 +535,7 @@ impl World {
             .collect();
         let rng = &mut self.archive_rng;
         let use_referenced = rng.chance(PREFER_REFERENCED) && !referenced.is_empty();
+
         let is_corrupted = |name: &str| {
             self.corruptions
                 .iter()
@@ -459,6 +546,7 @@ impl World {
             .filter(|(name, _)| is_corrupted(name))
             .cloned()
             .collect();
+
         let choice = if !damaged_elsewhere.is_empty() {
             &damaged_elsewhere
         } else if use_referenced {
@@ -467,9 +555,11 @@ impl World {
             &files
         };
         let (name, content) = rng.pick(choice).clone();
+
         let at = rng.below(content.len() as u64);
         let bit = u8::try_from(rng.below(8)).unwrap_or(0);
         let damage = *rng.pick(&[Damage::Flip { at, bit }, Damage::Cut { at }, Damage::Lose]);
+
         let path = format!("archive/{name}");
         self.record(format!("damaged {path}: {damage}"));
         self.on(node, |host| {
@@ -481,9 +571,16 @@ impl World {
     /// Cuts the links between all pairs of nodes, except pairs for whose indices `stays` is true.
     fn cut_unless(&mut self, fault: &Fault, stays: impl Fn(usize, usize) -> bool) {
         let ips = self.ips(|_| true);
-        let pairs = (0..ips.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
-        let cut = pairs.filter(|(a, b)| !stays(*a, *b));
-        self.cut(fault, cut.flat_map(|(a, b)| both_ways((ips[a], ips[b]))));
+        let mut links = Vec::new();
+        for a in 0..ips.len() {
+            for b in 0..a {
+                if !stays(a, b) {
+                    links.extend(both_ways((ips[a], ips[b])));
+                }
+            }
+        }
+
+        self.cut(fault, links);
     }
 
     fn on(&mut self, node: u64, op: impl FnOnce(&mut Host)) {
@@ -498,7 +595,9 @@ impl World {
 
     /// Damages a random byte of a non-empty file in one of the node's subdirectories.
     fn damage(&mut self, node: u64, how: impl FnOnce(&SimDisk, &str, u64)) {
+        // Draw even if there is nothing to damage, so that later faults get the same numbers either way.
         let draw = self.fault_rng.next();
+
         self.on(node, |host| {
             let files = host.disk().files();
             let candidates: Vec<_> = files
@@ -508,13 +607,15 @@ impl World {
             if candidates.is_empty() {
                 return;
             }
+
             let mut segments = candidates.iter().filter(|(path, _)| path.ends_with(".wal"));
             // Half of the time, pick the newest log segment, since a node writes to it most.
             let pick = usize::try_from(draw >> 32).unwrap_or(0);
-            let (path, len) = match segments.next_back().filter(|_| pick % 2 == 0) {
-                Some(newest) => *newest,
-                None => candidates[pick / 2 % candidates.len()],
+            let (path, len) = match segments.next_back() {
+                Some(newest) if pick % 2 == 0 => *newest,
+                _ => candidates[pick / 2 % candidates.len()],
             };
+
             // Skip the trailing zeros: damage to bytes that were never written would test nothing.
             let bytes = DiskView::read(host.disk(), path, 0, usize::try_from(*len).unwrap_or(usize::MAX));
             let written = bytes

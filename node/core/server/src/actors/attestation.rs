@@ -27,8 +27,9 @@ pub(crate) struct Attestation {
     cluster: ClusterId,
     /// The digest of the last verified header.
     head: Digest,
-    /// Blocks up to this index are left for other nodes to sign. The log's first entry creates no block.
-    left: u64,
+    /// Blocks up to this index came in a snapshot, and are left for other nodes to sign. The log's first entry creates no block.
+    restored_index: u64,
+    /// Set by the first mismatch, and never cleared.
     contradicted: bool,
 }
 
@@ -38,7 +39,7 @@ impl Attestation {
         Attestation {
             cluster,
             head: Digest::ZERO,
-            left: 0,
+            restored_index: 0,
             contradicted: false,
         }
     }
@@ -46,14 +47,17 @@ impl Attestation {
     /// Restarts after the entry at `index` and the header with digest `head` (zeros before the first block). Late reports about
     /// earlier entries are not verified.
     pub(crate) fn restart(&mut self, index: u64, head: Digest) {
-        (self.left, self.head) = (index, head);
+        self.restored_index = index;
+        self.head = head;
     }
 
-    /// Verifies the ledger's block header against the seals recomputed on this node.
+    /// Verifies the ledger's block header against the seals recomputed on this node. Returns `None` for a block that this node neither
+    /// signs nor reports.
     pub(crate) fn verify(&mut self, header: Header, seals: &[Digest]) -> Option<Verdict> {
-        if self.contradicted || header.index <= self.left {
+        if self.contradicted || header.index <= self.restored_index {
             return None;
         }
+
         let own = Header {
             cluster: self.cluster,
             index: header.index,
@@ -67,6 +71,8 @@ impl Attestation {
             let message = format!("block {}: {}", header.index, mismatch::between(&own, &header));
             return self.contradict(header.index, message);
         }
+
+        // Only a verified header becomes the head, so the next one must continue a chain that this node has checked.
         self.head = header.digest();
         Some(Verdict::Verified(header))
     }
@@ -74,8 +80,12 @@ impl Attestation {
     /// Reports a mismatch with the ledger outside a block header.
     pub(crate) fn contradict(&mut self, index: u64, message: String) -> Option<Verdict> {
         // Report only the first mismatch; later ones are its consequences.
-        let first = !std::mem::replace(&mut self.contradicted, true);
-        first.then_some(Verdict::Contradicted { index, message })
+        if self.contradicted {
+            return None;
+        }
+
+        self.contradicted = true;
+        Some(Verdict::Contradicted { index, message })
     }
 }
 

@@ -47,10 +47,38 @@ pub(crate) struct Leadership {
     started: Instant,
     state: State,
     running: Option<SpawnHandle>,
-    /// [`Observation::has_signers`] and [`Observation::first_uncertified`], as of when the ledger was last free.
-    signing: (bool, Option<u64>),
-    /// The term and the reasons for which the lack of a successor has been logged.
-    logged: (u64, Vec<Reason>),
+    signing: Signing,
+    logged: LoggedRefusals,
+}
+
+/// The ledger's part of an [`Observation`], as of when its lock was last free.
+#[derive(Default)]
+struct Signing {
+    has_signers: bool,
+    first_uncertified: Option<u64>,
+}
+
+/// The reasons for which the lack of a successor has been logged in a term.
+#[derive(Default)]
+struct LoggedRefusals {
+    term: u64,
+    reasons: Vec<Reason>,
+}
+
+impl LoggedRefusals {
+    /// Adds a reason, and returns whether it is new in this term.
+    fn insert(&mut self, term: u64, reason: Reason) -> bool {
+        if self.term != term {
+            self.term = term;
+            self.reasons.clear();
+        }
+        if self.reasons.contains(&reason) {
+            return false;
+        }
+
+        self.reasons.push(reason);
+        true
+    }
 }
 
 impl Leadership {
@@ -65,80 +93,115 @@ impl Leadership {
             started: Instant::now(),
             state: State::default(),
             running: None,
-            signing: (false, None),
-            logged: (0, Vec::new()),
+            signing: Signing::default(),
+            logged: LoggedRefusals::default(),
         }
     }
 
+    /// Observes, decides and acts. `outcome` is that of the attempt which has just ended.
     fn step(&mut self, outcome: Option<Outcome>, ctx: &mut Context<Self>) {
         let status = self.sources.replica.status();
-        let (seen, state) = (self.observe(&status, outcome), std::mem::take(&mut self.state));
-        let (state, decision) = policy::decide(state, &seen, self.limits, self.started.elapsed());
+        let observation = self.observe(&status, outcome);
+
+        let state = std::mem::take(&mut self.state);
+        let (state, decision) = policy::decide(state, &observation, self.limits, self.started.elapsed());
         self.state = state;
-        self.show(status.id, &decision.faults);
-        let Some(reason) = decision.attempt else { return };
+
+        self.update_notices(status.id, &decision.faults);
+        if let Some(reason) = decision.attempt {
+            self.start_attempt(status.term, reason, ctx);
+        }
+    }
+
+    fn start_attempt(&mut self, term: u64, reason: Reason, ctx: &mut Context<Self>) {
+        // Cancel first, so that the policy never takes an old attempt's outcome for the new one's.
         if let Some(interrupted) = self.running.take() {
             ctx.cancel_future(interrupted);
         }
+
         let attempt = fut::wrap_future(attempt::run(self.sources.replica.clone(), reason));
-        self.running = Some(ctx.spawn(attempt.map(move |result, this: &mut Self, ctx| {
+        let attempt = attempt.map(move |result, this: &mut Self, ctx| {
+            // Clear the handle before the step, which may start the next attempt.
             this.running = None;
-            let outcome = this.conclude(status.term, reason, result);
+            let outcome = this.conclude(term, reason, result);
             this.step(Some(outcome), ctx);
-        })));
+        });
+        self.running = Some(ctx.spawn(attempt));
     }
 
     fn observe(&mut self, status: &Status, outcome: Option<Outcome>) -> Observation {
-        let Sources { replica, prober, .. } = &self.sources;
-        let members = |test: &dyn Fn(NodeId) -> bool| -> BTreeSet<NodeId> {
-            let members = status.addrs.keys().copied();
-            members.filter(|node| *node == status.id || test(*node)).collect()
-        };
-        let is_majority = |nodes| status.voters.iter().all(|voters| has_majority(voters, &nodes));
-        let window = Callers::window(replica.timing());
-        let callers = self.sources.callers.within(window);
-        let linked = members(&|node| callers.contains(&node) && !prober.is_unreachable(node));
-        if let Some(ledger) = self.sources.ledger.try_read() {
-            let first = ledger.certified().map_or(0, |index| index.saturating_add(1));
-            let uncertified = ledger.block_sizes(first).next().map(|(index, _)| index);
-            self.signing = (ledger.voters().certified_by(&linked), uncertified);
-        }
-        let mut voters = status.voters.iter().flatten();
-        let leads = status.role == Role::Leader && voters.any(|voter| *voter != status.id);
-        let timed_out = replica.timed_out_members(status.term);
+        let callers = self.sources.callers.within(self.limits.reconnect);
+        let prober = &self.sources.prober;
+        let linked = self_and_peers(status, |node| {
+            callers.contains(&node) && !prober.is_unreachable(node)
+        });
+        let members = status.addrs.keys().copied();
+        let unlinked = members.filter(|node| !linked.contains(node)).collect();
+
+        self.observe_signing(&linked);
+
+        // A sole voter has nobody to hand over to.
+        let has_other_voters = status.voters.iter().flatten().any(|voter| *voter != status.id);
+        let leads = status.role == Role::Leader && has_other_voters;
+
         Observation {
             term: status.term,
             leads,
             follows: status.leader.is_some_and(|leader| leader != status.id),
             has_alarm: self.sources.alarms.raised(),
             is_disk_hung: self.sources.disk_watchdog.is_hung(),
-            is_uncalled: leads
-                && !is_majority(members(&|node| callers.contains(&node)))
-                && is_majority(members(&|node| prober.answered_within(node, window))),
-            has_timeouts: status
-                .voters
-                .iter()
-                .flatten()
-                .any(|voter| timed_out.contains(voter))
-                && !is_majority(members(&|node| {
-                    !timed_out.contains(&node) && !prober.is_unreachable(node)
-                })),
-            first_uncommitted: (status.last_log > status.committed)
-                .then(|| status.committed.map_or(0, |index| index + 1)),
-            unlinked: status
-                .addrs
-                .keys()
-                .copied()
-                .filter(|node| !linked.contains(node))
-                .collect(),
-            has_signers: self.signing.0,
-            first_uncertified: self.signing.1,
+            is_uncalled: leads && self.is_uncalled(status, &callers),
+            has_timeouts: self.has_timeouts(status),
+            first_uncommitted: first_uncommitted(status),
+            unlinked,
+            has_signers: self.signing.has_signers,
+            first_uncertified: self.signing.first_uncertified,
             outcome,
         }
     }
 
+    fn observe_signing(&mut self, linked: &BTreeSet<NodeId>) {
+        // A large seal holds the lock for long, and the other faults must be noticed meanwhile.
+        let Some(ledger) = self.sources.ledger.try_read() else {
+            return;
+        };
+
+        let after_certified = ledger.certified().map_or(0, |index| index.saturating_add(1));
+        self.signing = Signing {
+            has_signers: ledger.voters().certified_by(linked),
+            first_uncertified: ledger.block_sizes(after_certified).next().map(|(index, _)| index),
+        };
+    }
+
+    /// Whether a majority answers this node's calls, although no majority calls it.
+    fn is_uncalled(&self, status: &Status, callers: &BTreeSet<NodeId>) -> bool {
+        let calling = self_and_peers(status, |node| callers.contains(&node));
+        if is_majority(status, &calling) {
+            return false;
+        }
+
+        let prober = &self.sources.prober;
+        let answering = self_and_peers(status, |node| prober.answered_within(node, self.limits.reconnect));
+        is_majority(status, &answering)
+    }
+
+    /// Whether appends to some voter time out, and the remaining reachable voters are no majority.
+    fn has_timeouts(&self, status: &Status) -> bool {
+        let timed_out = self.sources.replica.timed_out_members(status.term);
+        let mut voters = status.voters.iter().flatten();
+        if !voters.any(|voter| timed_out.contains(voter)) {
+            return false;
+        }
+
+        let prober = &self.sources.prober;
+        let remaining = self_and_peers(status, |node| {
+            !timed_out.contains(&node) && !prober.is_unreachable(node)
+        });
+        !is_majority(status, &remaining)
+    }
+
     /// Keeps a notice for each fault of the network, which nothing else would name while this node has to stay the leader.
-    fn show(&self, node: NodeId, faults: &[Reason]) {
+    fn update_notices(&self, node: NodeId, faults: &[Reason]) {
         let undiallable = faults.contains(&Reason::Undiallable).then(|| {
             format!(
                 "no majority can connect to the peer address of node {node}, which leads until another node can win an election. Check \
@@ -151,6 +214,7 @@ impl Leadership {
                  without it. Check the MTU of the network between them, and their disks"
             )
         });
+
         self.sources.notices.set("undiallable", undiallable);
         self.sources.notices.set("stalled", stalled);
     }
@@ -164,6 +228,7 @@ impl Leadership {
             Reason::Undiallable => "no majority can connect to it",
             Reason::Links => "another node has more links",
         };
+
         match result {
             // This node may not hear of its successor, or be unable to store its vote.
             Some(result @ (Ok(_) | Err(ChangeError::Unknown(_)))) => {
@@ -171,14 +236,11 @@ impl Leadership {
                 return Outcome::Resigned;
             }
             Some(Err(ChangeError::Refused(error))) => {
-                if self.logged.0 != term {
-                    self.logged = (term, Vec::new());
-                }
-                if self.logged.1.contains(&why) {
-                    tracing::debug!(term, reason, error, "can't hand leadership over");
-                } else {
+                // The attempt is repeated while the fault lasts, so only the first refusal is a warning.
+                if self.logged.insert(term, why) {
                     tracing::warn!(term, reason, error, "can't hand leadership over");
-                    self.logged.1.push(why);
+                } else {
+                    tracing::debug!(term, reason, error, "can't hand leadership over");
                 }
             }
             Some(Err(ChangeError::NotLeader { .. } | ChangeError::Stopped)) | None => {}
@@ -193,4 +255,22 @@ impl Actor for Leadership {
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.run_interval(INTERVAL, |this, ctx| this.step(None, ctx));
     }
+}
+
+/// This node, and the other members that pass a test.
+fn self_and_peers(status: &Status, test: impl Fn(NodeId) -> bool) -> BTreeSet<NodeId> {
+    let members = status.addrs.keys().copied();
+    members.filter(|node| *node == status.id || test(*node)).collect()
+}
+
+/// During a change of membership, a majority of both the old and the new voters is needed.
+fn is_majority(status: &Status, nodes: &BTreeSet<NodeId>) -> bool {
+    status.voters.iter().all(|voters| has_majority(voters, nodes))
+}
+
+fn first_uncommitted(status: &Status) -> Option<u64> {
+    if status.last_log <= status.committed {
+        return None;
+    }
+    Some(status.committed.map_or(0, |index| index + 1))
 }
