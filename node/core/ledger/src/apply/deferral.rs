@@ -22,6 +22,7 @@ enum Subject<'a> {
     Grant(&'a Grant),
 }
 
+#[deny(clippy::wildcard_enum_match_arm)]
 fn subjects<'a>(action: &'a Action, all: &'a Contracts) -> BTreeSet<Subject<'a>> {
     let ppa = |id| Subject::Contract(all.ppa_id(id));
     match action {
@@ -51,7 +52,42 @@ fn subjects<'a>(action: &'a Action, all: &'a Contracts) -> BTreeSet<Subject<'a>>
             contracts.iter().map(ppa).collect()
         }
         Action::Grant { grant } | Action::Revoke { grant } => [Subject::Grant(grant)].into(),
-        _ => BTreeSet::new(),
+        Action::Settle { .. }
+        | Action::SettleRoster { .. }
+        | Action::UpsertAsset { rule: None, .. }
+        | Action::AddRoster { .. }
+        | Action::Seal { .. }
+        | Action::Correct { .. }
+        | Action::SealEpoch { .. }
+        | Action::SetAuditRule { .. }
+        | Action::Approve { .. }
+        | Action::RegisterNode { .. }
+        | Action::PromoteNode { .. }
+        | Action::RevokeNode { .. }
+        | Action::KnowRules { .. }
+        | Action::AdoptRules { .. }
+        | Action::SetTotals { .. }
+        | Action::SetRosterTotals { .. }
+        | Action::UpdateReading { .. }
+        | Action::SetMarkedTotals { .. }
+        | Action::UpsertAssetFrom { rule: None, .. }
+        | Action::Endorse { .. }
+        | Action::ProposeContract { .. }
+        | Action::SetAdmins { .. }
+        | Action::ReplaceKey { .. }
+        | Action::SetSealPolicy { .. }
+        | Action::Withdraw { .. }
+        | Action::SetMeterDirection { .. }
+        | Action::ExchangeMeter { .. }
+        | Action::AllowValues { .. }
+        | Action::Record { .. }
+        | Action::Cosign { .. }
+        | Action::SetLimits { .. }
+        | Action::OpenMarket { .. }
+        | Action::CloseMarket { .. }
+        | Action::AdmitMembers { .. }
+        | Action::SetOrders { .. }
+        | Action::SuspendMembers { .. } => BTreeSet::new(),
     }
 }
 

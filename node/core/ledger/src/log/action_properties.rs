@@ -1,10 +1,11 @@
-//! The properties of each action, in one table without a wildcard, so that a new action doesn't compile until it has a row.
+//! The properties of each action, in tables without a wildcard, so that a new action doesn't compile until it has its rows.
 
 use crate::log::action::{
     ACCESS_VERSION, Action, BATCH_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION, RULES_5_VERSION,
     SAFEGUARDS_VERSION,
 };
 use crate::model::contract::{Delivery, LAST_PRIORITY};
+use crate::model::record::Record;
 
 /// One row of the table.
 struct Properties {
@@ -88,6 +89,62 @@ impl Action {
     /// Whether the action contains meter values or their sums.
     pub fn has_values(&self) -> bool {
         self.books_values() || matches!(self, Action::AllowValues { .. })
+    }
+
+    /// Whether the action adds data that sealing, billing, ending a contract and administration can do without.
+    #[doc(hidden)]
+    #[deny(clippy::wildcard_enum_match_arm)]
+    pub fn adds_data(&self) -> bool {
+        match self {
+            // An empty list cancels a market member's orders, which must always be possible.
+            Action::SetOrders { lists } => lists.iter().any(|list| !list.orders.is_empty()),
+            Action::Record { record, .. } => matches!(record, Record::Document { .. }),
+            Action::Settle { .. }
+            | Action::SettleRoster { .. }
+            | Action::SetTotals { .. }
+            | Action::SetRosterTotals { .. }
+            | Action::UpdateReading { .. }
+            | Action::SetMarkedTotals { .. }
+            | Action::AllowValues { .. }
+            | Action::UpsertAsset { .. }
+            | Action::UpsertAssetFrom { .. }
+            | Action::UpsertAssets { .. }
+            | Action::AddContract { .. }
+            | Action::AddContracts { .. }
+            | Action::ProposeContract { .. }
+            | Action::ReplaceContract { .. }
+            | Action::SetMeritOrder { .. }
+            | Action::SetMeritOrderFrom { .. }
+            | Action::AddRoster { .. }
+            | Action::OpenMarket { .. }
+            | Action::AdmitMembers { .. } => true,
+            Action::ChangeContract { .. }
+            | Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SetAuditRule { .. }
+            | Action::Approve { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. }
+            | Action::KnowRules { .. }
+            | Action::AdoptRules { .. }
+            | Action::ChangeContractFrom { .. }
+            | Action::Endorse { .. }
+            | Action::ConfirmContract { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. }
+            | Action::SetMeterDirection { .. }
+            | Action::ExchangeMeter { .. }
+            | Action::Cosign { .. }
+            | Action::SetLimits { .. }
+            | Action::CloseMarket { .. }
+            | Action::SuspendMembers { .. } => false,
+        }
     }
 
     /// Whether the action creates a contract with [`LAST_PRIORITY`].

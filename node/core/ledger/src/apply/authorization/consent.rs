@@ -27,6 +27,7 @@ pub(super) struct Consent {
 
 impl Ledger {
     /// The consent required for an action that its author's role allows.
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(super) fn consent(&self, author: &PublicKey, action: &Action) -> Result<Consent, Refusal> {
         Ok(match action {
             Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
@@ -91,7 +92,35 @@ impl Ledger {
                     .map(|last| last.time.get() / self.epoch_ms().unwrap_or(1));
                 self.values_consent(since.map(|epoch| (meter, Epoch::new(epoch).unwrap_or_default())))
             }
-            _ => Consent::default(),
+            Action::AddRoster { .. }
+            | Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SetAuditRule { .. }
+            | Action::Approve { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. }
+            | Action::KnowRules { .. }
+            | Action::AdoptRules { .. }
+            | Action::Endorse { .. }
+            | Action::ProposeContract { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. }
+            | Action::SetMeterDirection { .. }
+            | Action::ExchangeMeter { .. }
+            | Action::Record { .. }
+            | Action::Cosign { .. }
+            | Action::SetLimits { .. }
+            | Action::OpenMarket { .. }
+            | Action::CloseMarket { .. }
+            | Action::AdmitMembers { .. }
+            | Action::SetOrders { .. }
+            | Action::SuspendMembers { .. } => Consent::default(),
         })
     }
 

@@ -32,6 +32,14 @@ pub(super) enum Kind<'a> {
     Other,
 }
 
+impl Impact<'_> {
+    /// Starts the change in the epoch that its action names.
+    fn set_date(&mut self, from: Epoch) {
+        self.from = from;
+        self.is_dated = true;
+    }
+}
+
 impl Ledger {
     /// The changes of terms that an action makes.
     pub(super) fn impacts(&self, author: &PublicKey, action: &Action) -> Vec<Impact<'_>> {
@@ -53,28 +61,38 @@ impl Ledger {
         impacts
     }
 
+    #[deny(clippy::wildcard_enum_match_arm)]
     fn impact(&self, author: &PublicKey, action: &Action) -> Option<Impact<'_>> {
-        let given = match action {
-            Action::UpsertAssetFrom { valid_from, .. }
-            | Action::SetMeritOrderFrom { valid_from, .. }
-            | Action::ChangeContractFrom { valid_from, .. } => Some(*valid_from),
-            Action::AddContract { terms, .. } => terms.valid_from,
-            _ => None,
-        };
         let mut impact = Impact {
             start: Vec::new(),
             authors: vec![*author],
-            from: given.unwrap_or(self.epoch_after(0)),
+            from: self.epoch_after(0),
             until: None,
-            is_dated: given.is_some(),
+            is_dated: false,
             kind: Kind::Other,
         };
         match action {
-            Action::UpsertAsset { asset, rule, .. } | Action::UpsertAssetFrom { asset, rule, .. } => {
+            Action::UpsertAsset { asset, rule, .. } => {
                 return self.rule_impact(impact, asset, rule.as_ref()?);
             }
-            Action::ChangeContract { contract, change }
-            | Action::ChangeContractFrom { contract, change, .. } => {
+            Action::UpsertAssetFrom {
+                asset,
+                rule,
+                valid_from,
+                ..
+            } => {
+                impact.set_date(*valid_from);
+                return self.rule_impact(impact, asset, rule.as_ref()?);
+            }
+            Action::ChangeContract { contract, change } => {
+                return self.status_impact(impact, contract, *change);
+            }
+            Action::ChangeContractFrom {
+                contract,
+                change,
+                valid_from,
+            } => {
+                impact.set_date(*valid_from);
                 return self.status_impact(impact, contract, *change);
             }
             Action::ConfirmContract { contract, terms } => {
@@ -91,7 +109,7 @@ impl Ledger {
                 if !self.may_move_energy(record, &terms) {
                     return None;
                 }
-                (impact.from, impact.is_dated) = (terms.valid_from?, true);
+                impact.set_date(terms.valid_from?);
                 // Otherwise the order of the signatures would decide through whose assets the change reaches.
                 if let Some(pending) = self.access.pending(&action.digest(), self.now) {
                     impact.authors.extend(
@@ -107,11 +125,17 @@ impl Ledger {
                 status: Status::Active,
                 ..
             } => {
+                if let Some(valid_from) = terms.valid_from {
+                    impact.set_date(valid_from);
+                }
                 let sides = [&terms.asset, &terms.partner].map(|side| self.assets.handle(side.as_str()));
                 impact.start.extend(around(sides.into_iter().flatten()));
                 impact.until = terms.valid_until;
             }
             Action::SetMeritOrder { contracts, .. } | Action::SetMeritOrderFrom { contracts, .. } => {
+                if let Action::SetMeritOrderFrom { valid_from, .. } = action {
+                    impact.set_date(*valid_from);
+                }
                 let moved = self.reordered(contracts, impact.from);
                 impact.start.extend(around(moved.flat_map(Record::sides)));
             }
@@ -119,7 +143,44 @@ impl Ledger {
                 let members = self.links_granted_by(grant).into_iter().map(|(member, _)| member);
                 impact.start.extend(around(members));
             }
-            _ => return None,
+            Action::Settle { .. }
+            | Action::SettleRoster { .. }
+            | Action::AddRoster { .. }
+            | Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SetAuditRule { .. }
+            | Action::Approve { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. }
+            | Action::AddContract { .. }
+            | Action::KnowRules { .. }
+            | Action::AdoptRules { .. }
+            | Action::SetTotals { .. }
+            | Action::SetRosterTotals { .. }
+            | Action::UpdateReading { .. }
+            | Action::SetMarkedTotals { .. }
+            | Action::UpsertAssets { .. }
+            | Action::AddContracts { .. }
+            | Action::Endorse { .. }
+            | Action::ProposeContract { .. }
+            | Action::Grant { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. }
+            | Action::SetMeterDirection { .. }
+            | Action::ExchangeMeter { .. }
+            | Action::AllowValues { .. }
+            | Action::Record { .. }
+            | Action::Cosign { .. }
+            | Action::SetLimits { .. }
+            | Action::OpenMarket { .. }
+            | Action::CloseMarket { .. }
+            | Action::AdmitMembers { .. }
+            | Action::SetOrders { .. }
+            | Action::SuspendMembers { .. } => return None,
         }
         Some(impact)
     }

@@ -28,6 +28,7 @@ fn size(terms: &Terms) -> (i128, i128) {
 
 impl Ledger {
     /// Checks the contracts that an action creates or puts in force.
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(super) fn check_limits(&self, author: &PublicKey, action: &Action) -> Result<(), Refusal> {
         if !self.has_safeguards() {
             return Ok(());
@@ -84,7 +85,47 @@ impl Ledger {
                 self.check_id(author, &version, &prefixes)?;
                 self.check_size(author, &[&Terms { id, ..version }])
             }
-            _ => Ok(()),
+            Action::Settle { .. }
+            | Action::SettleRoster { .. }
+            | Action::UpsertAsset { .. }
+            | Action::ChangeContract { .. }
+            | Action::SetMeritOrder { .. }
+            | Action::AddRoster { .. }
+            | Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SetAuditRule { .. }
+            | Action::Approve { .. }
+            | Action::RegisterNode { .. }
+            | Action::PromoteNode { .. }
+            | Action::RevokeNode { .. }
+            | Action::KnowRules { .. }
+            | Action::AdoptRules { .. }
+            | Action::SetTotals { .. }
+            | Action::SetRosterTotals { .. }
+            | Action::UpdateReading { .. }
+            | Action::SetMarkedTotals { .. }
+            | Action::UpsertAssetFrom { .. }
+            | Action::SetMeritOrderFrom { .. }
+            | Action::UpsertAssets { .. }
+            | Action::Endorse { .. }
+            | Action::Grant { .. }
+            | Action::Revoke { .. }
+            | Action::SetAdmins { .. }
+            | Action::ReplaceKey { .. }
+            | Action::SetSealPolicy { .. }
+            | Action::Withdraw { .. }
+            | Action::SetMeterDirection { .. }
+            | Action::ExchangeMeter { .. }
+            | Action::AllowValues { .. }
+            | Action::Record { .. }
+            | Action::Cosign { .. }
+            | Action::SetLimits { .. }
+            | Action::OpenMarket { .. }
+            | Action::CloseMarket { .. }
+            | Action::AdmitMembers { .. }
+            | Action::SetOrders { .. }
+            | Action::SuspendMembers { .. } => Ok(()),
         }
     }
 

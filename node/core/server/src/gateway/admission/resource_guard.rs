@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ledger::model::record::Record;
-use ledger::{Action, Envelope, NodeId};
+use ledger::{Envelope, NodeId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -95,7 +94,7 @@ impl Gateway {
     pub(in crate::gateway) async fn check_resources(&self, envelope: &Envelope) -> Result<(), RequestError> {
         let Some(why) = self
             .why_values_are_refused()
-            .filter(|_| adds_data(&envelope.action))
+            .filter(|_| envelope.action.adds_data())
         else {
             return Ok(());
         };
@@ -105,32 +104,4 @@ impl Gateway {
             None => Err(RequestError::LowResources { why }),
         }
     }
-}
-
-/// Whether an action adds data that sealing, billing, ending a contract and administration can do without.
-fn adds_data(action: &Action) -> bool {
-    if let Action::SetOrders { lists } = action {
-        // An empty list cancels a market member's orders, which must always be possible.
-        return lists.iter().any(|list| !list.orders.is_empty());
-    }
-    action.has_values()
-        || matches!(
-            action,
-            Action::UpsertAsset { .. }
-                | Action::UpsertAssetFrom { .. }
-                | Action::UpsertAssets { .. }
-                | Action::AddContract { .. }
-                | Action::AddContracts { .. }
-                | Action::ProposeContract { .. }
-                | Action::ReplaceContract { .. }
-                | Action::SetMeritOrder { .. }
-                | Action::SetMeritOrderFrom { .. }
-                | Action::AddRoster { .. }
-                | Action::OpenMarket { .. }
-                | Action::AdmitMembers { .. }
-                | Action::Record {
-                    record: Record::Document { .. },
-                    ..
-                }
-        )
 }
