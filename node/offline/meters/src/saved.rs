@@ -189,6 +189,10 @@ impl Layout {
                 )));
             }
         }
+        let counters = CounterOptions {
+            accepted: accepted.clone(),
+            ..toml::from_str(text)?
+        };
         Ok(Self {
             options: rest.try_into()?,
             tables,
@@ -198,7 +202,7 @@ impl Layout {
             no_guess: further.no_guess,
             time_format: further.time_format,
             hold: further.hold,
-            counters: toml::from_str(text)?,
+            counters,
             heading_offset: further.heading_offset,
             inverted: further.inverted,
             ..Self::default()

@@ -93,16 +93,11 @@ fn restarts_are_evident_if_they_are_daily_and_otherwise_a_question() {
     let daily = file(HOUR, 95, |at| 20 + 5_000 * i64::from(at % 24 > 9));
     assert_eq!(read("a.csv", &daily, SURE).totals(), (20_000, 0));
     let once = file(HOUR, 8, |at| 1_000 * at * i64::from(at != 4));
-    let with = |restarts| {
-        read(
-            "a.csv",
-            &once,
-            &answer(&draft(&once, SURE), &[("restarts", restarts)]),
-        )
-        .totals()
-        .0
-    };
-    assert_eq!([with("true"), with("false")], [11_000, 8_000]);
+    let with = |restarts| answer(&draft(&once, SURE), &[("restarts", restarts)]);
+    assert_eq!(read("a.csv", &once, &with("false")).totals(), (8_000, 0));
+    let restarting = try_read("a.csv", &once, &with("true")).expect("a table");
+    assert_eq!(restarting.totals(), (11_000, 0));
+    restarting.assert_notes("is new energy, with 5.000 kWh at stake");
     read("a.csv", &once, COUNTER).assert_notes("3.000 kWh at stake (otherwise use --restarts true)");
 }
 
@@ -201,7 +196,11 @@ fn hourly_statistics_land_in_their_hour() {
 
 /// Each quarter-hour's watt-hours in files that are read together. Those that have the same quarter-hour must agree on it.
 fn together(files: &[Vec<u8>]) -> BTreeMap<u64, i64> {
-    let mut layout = Layout::from_toml(SURE).expect("a layout");
+    together_by(files, SURE)
+}
+
+fn together_by(files: &[Vec<u8>], layout: &str) -> BTreeMap<u64, i64> {
+    let mut layout = Layout::from_toml(layout).expect("a layout");
     layout.counters.begin_first_pass(Seams::default());
     let ends = Vec::from_iter(files.iter().map(|file| {
         read_by("a", file, &layout)
@@ -328,4 +327,159 @@ fn a_question_that_no_other_file_settles_is_asked_in_the_second_pass() {
         read_by("a", &file, &layout),
         Err(meters::Error::Ask { .. })
     ));
+}
+
+#[test]
+fn a_count_that_returns_after_a_false_zero_is_a_question() {
+    let zero_each_night = file(HOUR, 96, |at| (20_000 + 100 * at) * i64::from(at % 24 != 20));
+    let reboot = file(HOUR, 96, |at| match at {
+        30..34 => 100 * (at - 30),
+        _ => 30_000 + 100 * at,
+    });
+    for file in [zero_each_night, reboot] {
+        let draft = draft(&file, SURE);
+        let denied = read("a.csv", &file, &answer(&draft, &[("restarts", "false")]));
+        assert_eq!(denied.totals(), (9_600, 0));
+
+        read("a.csv", &file, COUNTER).assert_notes("(otherwise use --restarts false)");
+        let confirmed = try_read("a.csv", &file, &answer(&draft, &[("restarts", "true")]));
+        confirmed
+            .expect("a table")
+            .assert_notes("warning: assumed that a counter's return");
+    }
+}
+
+/// These are known limits: with so few readings, another explanation is cheaper than the true one.
+#[test]
+fn short_histories_with_several_faults_are_still_misread() {
+    /// The hours between readings, the readings, the true energy, the energy read, and whether `restarts` is asked for.
+    type Case = (i64, &'static [i64], i64, i64, bool);
+    let cases: [Case; 6] = [
+        // A spike that ends in two falls, and a dip that begins with two.
+        (
+            1,
+            &[0, 75, 150, 9_225, 3_300, 3_375, 3_450, 3_525, 600, 0, 1_750],
+            2_350,
+            4_675,
+            true,
+        ),
+        (
+            1,
+            &[90_000, 90_075, 87_150, 87_225, 87_300, 87_375, 10_450, 90_525],
+            525,
+            3_450,
+            true,
+        ),
+        // A session with a spike, and a monthly rise that resembles a restart's fall.
+        (
+            1,
+            &[7_000, 0, 300, 600, 9_900, 1_200, 0, 2_000, 9_000],
+            10_200,
+            2_000,
+            true,
+        ),
+        (
+            720,
+            &[0, 5_320, 5_709, 1, 324, 5_227, 10_411],
+            16_119,
+            10_411,
+            true,
+        ),
+        // A false 0 ends shortly before a restart, or a slight dip ends with it.
+        (1, &[59_500, 59_600, 0, 59_800, 160, 400], 540, 500, false),
+        (
+            1,
+            &[58_600, 59_400, 57_100, 57_900, 0, 300, 900],
+            1_700,
+            2_500,
+            false,
+        ),
+    ];
+    for (hours, counts, truth, energy, is_asked) in cases {
+        let times = (0..).map(|at| at * hours * HOUR);
+        let file = text("Time", &Vec::from_iter(times.zip(counts.iter().copied())));
+        let found = try_read("a.csv", file.as_bytes(), COUNTER).expect("a table");
+        assert_eq!(found.totals().0, energy, "{counts:?}");
+
+        if is_asked {
+            assert!(draft(file.as_bytes(), SURE).contains("restarts = \"?\""));
+        } else {
+            assert_eq!(found.summary.guesses().count(), 0, "{counts:?}");
+            assert!(found.totals().0.abs_diff(truth) < 1_000, "{counts:?}");
+        }
+    }
+}
+
+/// Ten days at 2 kW, during seven of which the logger repeats one count.
+fn frozen_readings() -> Vec<(i64, i64)> {
+    let shown = |at| if (100..800).contains(&at) { 100 } else { at };
+    Vec::from_iter((0..=960).map(|at| (900 * at, 7_300_001 + 500 * shown(at))))
+}
+
+#[test]
+fn a_stated_limit_allows_a_catch_up_over_the_whole_standstill() {
+    let file = text("Time", &frozen_readings());
+    let with = |kw| try_read("a.csv", file.as_bytes(), &format!("{SURE}max_kw = {kw}")).expect("a table");
+
+    let mut counted = with("15");
+    counted.values.sort_by_key(|value| value.epoch);
+    counted.assert_notes("is energy, and no new meter, with 350.000 kWh at stake");
+    let found = counted.values.iter().map(|value| (value.drawn, value.estimated));
+    assert!(found.eq((0..960).map(|at| (500, (100..800).contains(&at)))));
+
+    with("1.9").assert_notes("not taken: 350.000 kWh of the jump");
+}
+
+#[test]
+fn files_share_a_catch_up_wherever_they_end() {
+    for length in [96, 250, 401, 750, 800] {
+        let readings = frozen_readings();
+        let files = Vec::from_iter(
+            readings
+                .chunks(length)
+                .map(|rows| text("Time", rows).into_bytes()),
+        );
+        let values = together_by(&files, &format!("{SURE}max_kw = 15"));
+        assert!(values.into_values().eq([500; 960]), "{length} rows");
+    }
+}
+
+#[test]
+fn the_return_from_a_false_value_is_no_catch_up() {
+    for (stuck, hours) in [(0, 0..200), (0, 10..200), (700, 10..200)] {
+        let file = file(HOUR, 210, |at| {
+            if hours.contains(&at) {
+                stuck
+            } else {
+                300_000 + 100 * at
+            }
+        });
+        for restarts in [true, false] {
+            let layout = format!("{COUNTER}max_kw = 15\nrestarts = {restarts}");
+            let (drawn, _) = try_read("a.csv", &file, &layout).expect("a table").totals();
+            assert!((1_000..=21_000).contains(&drawn), "{drawn} Wh after {stuck}");
+        }
+    }
+}
+
+#[test]
+fn an_accepted_leap_raises_the_derived_limit_of_its_file() {
+    let what = "a counter's leap at 2026-06-01T08:00:00Z is energy, and no false reading or new meter";
+    let leaping = |hour: i64, steps| {
+        file(HOUR, 48, |at| {
+            900_000 + 100 * at + 200_000 * (at - hour).clamp(0, steps)
+        })
+    };
+    for accepted in [
+        format!("accepted = [{what:?}]"),
+        format!("accepted.{what:?} = true"),
+    ] {
+        let layout = format!("{SURE}{accepted}\n");
+        assert_eq!(read("a.csv", &leaping(9, 1), &layout).totals().0, 204_800);
+        assert_eq!(read("a.csv", &leaping(9, 2), &layout).totals().0, 404_800);
+        assert!(draft(&leaping(20, 1), &layout).contains("max_kw = \"?\""));
+
+        let limited = read("a.csv", &leaping(9, 1), &format!("{layout}max_kw = 30"));
+        assert_eq!(limited.totals().0, 4_700);
+    }
 }

@@ -33,6 +33,11 @@ impl Interval {
     pub fn rise(self, readings: &[Reading]) -> i128 {
         readings[self.to].value - readings[self.from].value
     }
+
+    /// The lowest power limit that allows its rise, in watts.
+    pub fn power(self, readings: &[Reading]) -> u64 {
+        (watts(&readings[self.from], &readings[self.to]).ceil() as i64).unsigned_abs()
+    }
 }
 
 /// The power limit that a register's own rises suggest, in watts.
@@ -131,6 +136,66 @@ pub fn outlier(readings: &[Reading], intervals: &[Interval]) -> Option<Interval>
     let (&(power, steepest), others) = top.split_first()?;
     let usual = others.last().map_or(0.0, |other| other.0);
     (steepest.rise(readings) >= SMALLEST_OUTLIER && power > UNUSUAL * usual).then_some(steepest)
+}
+
+/// The counted rises that undo a lasting fall, and are over twice as large as any other counted rise.
+///
+/// This checks an explanation, whatever led to it. If such a fall was false, the rise books the same energy again.
+pub fn comebacks(readings: &[Reading], intervals: &[Interval]) -> Vec<Interval> {
+    let mut found = Vec::new();
+    let mut last_fall = None;
+    let mut largest_other = 0;
+    for &one in intervals {
+        let rise = one.rise(readings);
+        if rise < 0 {
+            last_fall = Some(one);
+        } else if one.is_counted && last_fall.is_some_and(|fall| undoes(readings, one, fall)) {
+            found.push(one);
+        } else if one.is_counted {
+            largest_other = rise.max(largest_other);
+        }
+    }
+
+    found.retain(|one| one.rise(readings) > 2 * largest_other);
+    found
+}
+
+/// Whether a rise regains the count before a fall, and is between half and twice as large as that fall.
+fn undoes(readings: &[Reading], rise: Interval, fall: Interval) -> bool {
+    let passed = readings[rise.from].value + 1..=readings[rise.to].value;
+    let depth = -fall.rise(readings);
+    passed.contains(&readings[fall.from].value) && (depth..=4 * depth).contains(&(2 * rise.rise(readings)))
+}
+
+/// Counts the dropped rises that the limit allows over the whole standstill before them, and returns them.
+///
+/// If the readings are `cut` from a longer series, the length of a standstill at their start is unknown.
+pub fn count_catch_ups(
+    readings: &[Reading],
+    intervals: &mut [Interval],
+    max_watts: u64,
+    cut: bool,
+) -> Vec<Interval> {
+    let mut counted = Vec::new();
+    let mut still_since = (!cut).then_some(0);
+    for one in intervals {
+        let is_too_steep = |from: usize| catches_up(&readings[from], &readings[one.to], max_watts, 0);
+        let is_dropped = !one.is_counted && is_too_steep(one.from);
+        // A 0 is the commonest false value, and the rise from it to the true one is no energy.
+        if is_dropped && readings[one.from].value != 0 && still_since.is_some_and(|from| !is_too_steep(from))
+        {
+            one.is_counted = true;
+            counted.push(*one);
+        }
+
+        if !one.is_counted {
+            // A value that appears with a fault and never moves may be false too.
+            still_since = None;
+        } else if one.rise(readings) != 0 {
+            still_since = Some(one.to);
+        }
+    }
+    counted
 }
 
 /// Joins each rise with which a frozen logger [catches up](catches_up) to the standstill before it.

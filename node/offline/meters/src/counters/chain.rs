@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::ends::{CounterEnds, Run};
+use super::ends::{CounterEnds, Run, rounded_up};
 use super::seams::{ByEnd, Seam, Seams, Side};
 use super::{Count, CounterId};
 use crate::base::energy::{epoch_of, span_of};
@@ -66,6 +66,7 @@ impl<'a> Chain<'a> {
         context.reverse();
         Some(Seam {
             at: rounded_up(first),
+            hides_start: context.first().is_none_or(|count| count.at > earlier[0].first()),
             context,
         })
     }
@@ -85,11 +86,10 @@ impl<'a> Chain<'a> {
                 break;
             }
         }
-        Some(Seam { at, context })
+        Some(Seam {
+            at,
+            context,
+            hides_start: false,
+        })
     }
-}
-
-/// The first start of a quarter-hour that isn't before a time.
-fn rounded_up(seconds: i64) -> i64 {
-    span_of(epoch_of(seconds - 1)).1
 }

@@ -1,10 +1,11 @@
 //! Keeps the first and the last readings of a file's counters, which are all that the neighbouring files need.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::seams::Seams;
 use super::{Count, CounterId};
-use crate::base::energy::EPOCH_SECONDS;
+use crate::base::energy::{EPOCH_SECONDS, epoch_of, span_of};
 
 /// Bounds the memory for rows in disorder. Further runs of a counter are merged, and so aren't continued within their file.
 const MOST_RUNS: usize = 50_000;
@@ -54,6 +55,31 @@ impl CounterEnds {
         (4_096 / self.runs.len().max(1)).clamp(4, MOST_CONTEXT)
     }
 
+    /// Drops the middle of long standstills if the readings begin or end with one.
+    ///
+    /// Each file books its share of a frozen logger's catch-up, so each must see the whole standstill.
+    pub(crate) fn without_repeats<'a>(&self, counts: &'a [Count]) -> Cow<'a, [Count]> {
+        let standstills = || counts.chunk_by(|one, next| one.shown == next.shown);
+        let long = counts.len().min(self.context() / 2);
+        let is_frozen = |still: &[Count]| still.len() >= long && still[0].shown.0 != 0;
+        if !standstills().next().is_some_and(is_frozen) && !standstills().next_back().is_some_and(is_frozen) {
+            return counts.into();
+        }
+
+        let mut kept = Vec::new();
+        for still in standstills() {
+            if is_frozen(still) {
+                // The file before needs the readings up to the seam.
+                let seam = still.partition_point(|count| count.at < rounded_up(counts[0].at));
+                let (start, rest) = still.split_at(still.len().min(seam + 1));
+                kept.extend(start.iter().chain(rest.last()).copied());
+            } else {
+                kept.extend_from_slice(still);
+            }
+        }
+        kept.into()
+    }
+
     pub(crate) fn add(&mut self, id: &CounterId, counts: &[Count]) {
         let mut new = Run::new(counts, counts, self.context());
         let runs = self
@@ -92,4 +118,9 @@ impl CounterEnds {
         }
         self
     }
+}
+
+/// The first start of a quarter-hour that isn't before a time.
+pub(super) fn rounded_up(seconds: i64) -> i64 {
+    span_of(epoch_of(seconds - 1)).1
 }

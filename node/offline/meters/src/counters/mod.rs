@@ -4,6 +4,7 @@ mod chain;
 pub(crate) mod ends;
 pub(crate) mod seams;
 
+use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use serde::de::Error as _;
@@ -44,6 +45,9 @@ pub struct CounterOptions {
     pub count_at: Option<CountAt>,
     #[serde(skip)]
     pub(crate) pass: Pass,
+    /// The layout's accepted guesses, which may confirm that a leap is energy.
+    #[serde(skip)]
+    pub(crate) accepted: BTreeSet<String>,
 }
 
 /// Files that are read together may take two passes, because only the first shows for certain which of them continue each other.

@@ -14,6 +14,8 @@ pub(crate) struct Seam {
     pub(crate) at: i64,
     /// The other runs' readings beyond its end, in order of time.
     pub(crate) context: Vec<Count>,
+    /// Whether it is before its run, and the counter has readings before the context too.
+    pub(crate) hides_start: bool,
 }
 
 /// Ignores the readings' lines, which count only in their own file.
@@ -21,6 +23,7 @@ impl PartialEq for Seam {
     fn eq(&self, other: &Self) -> bool {
         let reading = |count: &Count| (count.at, count.shown, count.estimated);
         self.at == other.at
+            && self.hides_start == other.hides_start
             && self
                 .context
                 .iter()

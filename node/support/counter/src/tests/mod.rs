@@ -16,15 +16,22 @@ fn energy(accepted: &[Reading]) -> i128 {
     linked.map(|[from, to]| to.value - from.value).sum()
 }
 
-/// The energy of a file that states neither its limit nor its restarts.
-fn file_energy(readings: &[Reading]) -> i128 {
+/// The explanation of a file that states neither its limit nor its restarts.
+fn file_intervals(readings: &[Reading]) -> Vec<file::Interval> {
     let limit = file::derived_limit(readings);
     let restarts = file::evident_restarts(readings, &file::possible_restarts(readings, limit));
-    stated_energy(readings, limit, &restarts)
+    file::explain(readings, limit, &restarts)
+}
+
+fn file_energy(readings: &[Reading]) -> i128 {
+    counted_energy(readings, &file_intervals(readings))
 }
 
 fn stated_energy(readings: &[Reading], max_watts: u64, restarts: &[usize]) -> i128 {
-    let intervals = file::explain(readings, max_watts, restarts);
+    counted_energy(readings, &file::explain(readings, max_watts, restarts))
+}
+
+fn counted_energy(readings: &[Reading], intervals: &[file::Interval]) -> i128 {
     intervals
         .iter()
         .filter(|one| one.is_counted)

@@ -44,7 +44,7 @@ fn for_each_history(check: impl Fn(&[Reading], usize, &str)) {
 }
 
 #[test]
-fn one_glitch_leaves_a_files_energy_unchanged() {
+fn one_glitch_leaves_a_files_energy_unchanged_or_is_reported() {
     for_each_history(|healthy, length, case| {
         let level = healthy[START - 1].value;
         let check = |kind: &str, value: &dyn Fn(i128) -> i128| {
@@ -52,12 +52,26 @@ fn one_glitch_leaves_a_files_energy_unchanged() {
             for reading in &mut shown[START..START + length] {
                 reading.value = value(reading.value);
             }
-            // A register that climbs from exactly 0 has restarted, unless the user denies that.
-            let energy = match shown[START].value == 0 && shown[START + length - 1].value > 0 {
-                true => stated_energy(&shown, file::derived_limit(&shown), &[]),
-                false => file_energy(&shown),
-            };
-            assert_eq!(energy, advance(healthy, None), "{kind}, {case}");
+
+            let truth = advance(healthy, None);
+            let intervals = file_intervals(&shown);
+            let excess = counted_energy(&shown, &intervals) - truth;
+            if excess == 0 {
+                assert_eq!(file::comebacks(&shown, &intervals), [], "{kind}, {case}");
+                return;
+            }
+
+            // Only a 0 may pass for a restart. The user is then asked, and denying it gives the truth.
+            assert_eq!(shown[START].value, 0, "{kind}, {case}");
+            if excess > 0 {
+                let reported = counted_energy(&shown, &file::comebacks(&shown, &intervals));
+                assert!(excess <= reported, "{excess} Wh too much, {kind}, {case}");
+            } else {
+                let is_dropped_jump = |one: &file::Interval| !one.is_counted && one.rise(&shown) > 0;
+                assert!(intervals.iter().any(is_dropped_jump), "{kind}, {case}");
+            }
+            let denied = stated_energy(&shown, file::derived_limit(&shown), &[]);
+            assert_eq!(denied, truth, "{kind}, {case}");
         };
         for percent in [11, 20, 30, 50, 90, 100] {
             check(&format!("{percent} % behind"), &|value| {

@@ -108,7 +108,7 @@ impl Register {
         let counts = Counts::new(&id, &in_order, &out.layout.counter_options, out.report);
         let mut explained = counts.explain(run.least_watts);
         let Some(cut) = explained.postpone(side, &times) else {
-            // They are all false.
+            // They are all false, or repeats of a frozen logger.
             return run.counts.retain(|count| !times.contains(&count.at));
         };
         run.least_watts = explained.max_watts;
@@ -143,6 +143,22 @@ impl Register {
 #[cfg(test)]
 mod tests {
     use crate::saved::Layout;
+
+    #[test]
+    fn a_catch_up_counts_once_if_a_part_ends_just_after_it() {
+        let row = |at: i64| {
+            let shown = if (1_000..2_900).contains(&at) { 1_000 } else { at };
+            format!("{};{}\n", 1_780_272_000 + 900 * at, 8_000_000 + 70 * shown)
+        };
+        let text = format!("Time;Import (Wh)\n{}", String::from_iter((0..=3_100).map(row)));
+        let layout = Layout::from_toml("counter = true\nmax_kw = 15").expect("a layout");
+
+        let mut values = Vec::new();
+        layout
+            .read("a.csv", text.as_bytes(), &mut |value| values.push(value.drawn))
+            .expect("a table");
+        assert!(values == [70; 3_100]);
+    }
 
     /// Unit tests have small parts.
     #[test]
