@@ -483,3 +483,38 @@ fn an_accepted_leap_raises_the_derived_limit_of_its_file() {
         assert_eq!(limited.totals().0, 4_700);
     }
 }
+
+#[test]
+fn a_late_reading_is_measured_and_a_missing_one_is_estimated() {
+    for step in [60, 300, 900, HOUR] {
+        let mut readings = Vec::from_iter((0..60).map(|at| (at * step + at * at % 7, 4_200_000 + 50 * at)));
+        let estimates = |readings: &[(i64, i64)]| {
+            let found = try_read("a.csv", text("Time", readings).as_bytes(), SURE).expect("a table");
+            assert_eq!(found.totals().0, 2_950);
+            found.summary.estimated
+        };
+        assert_eq!(estimates(&readings), 0, "{step} s");
+
+        readings.remove(20);
+        let touched = (readings[20].0 - 1) / 900 - readings[19].0 / 900 + 1;
+        assert_eq!(estimates(&readings).cast_signed(), touched, "{step} s");
+    }
+}
+
+#[test]
+fn meters_that_a_logger_reads_in_turn_are_measured() {
+    let row = |at: u64| {
+        format!(
+            "{};m{};{}\n",
+            JUNE * 900 + at / 3 * 300 + at % 3 * 2,
+            at % 3,
+            90_000 + 10 * at
+        )
+    };
+    let file = format!(
+        "Time;Meter ID;Import (Wh)\n{}",
+        String::from_iter((0..63).map(row))
+    );
+    let found = read("a.csv", file.as_bytes(), "counter = true");
+    assert_eq!((found.totals().0, found.summary.estimated), (1_800, 0));
+}

@@ -16,7 +16,8 @@ use crate::output::report::Report;
 use crate::output::rounding::Rounding;
 
 /// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have been.
-const LONGEST_MEASURED: i64 = 3_600;
+/// That is an hour, and the tenth by which a logger may be late.
+const LONGEST_MEASURED: i64 = 3_600 + 360;
 
 /// Takes amounts in any order, adds up what falls into an epoch, and rounds once. An amount that comes again unchanged
 /// counts once.

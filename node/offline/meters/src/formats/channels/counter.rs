@@ -7,7 +7,7 @@ use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::base::timestamp::IntervalLabel;
 use crate::counters::{Count, CounterId};
-use crate::output::advances::{Advance, Counts};
+use crate::output::advances::{Advance, Counts, usual_step};
 
 /// With this many readings, numbers that often fall are certainly not a counter's.
 const ENOUGH: usize = 8;
@@ -109,9 +109,7 @@ fn differences(
 ) -> Vec<Reading> {
     let time = |reading: &Reading| if at_start { reading.start } else { reading.end };
     let steps = readings.windows(2).map(|pair| time(&pair[1]) - time(&pair[0]));
-    let mut steps: Vec<i64> = steps.filter(|step| *step > 0).collect();
-    steps.sort_unstable();
-    let usual = steps.get(steps.len().saturating_sub(1) / 2).copied().unwrap_or(0);
+    let usual = usual_step(steps);
     let mut counts = Vec::<Count>::with_capacity(readings.len());
     for (place, reading) in (0..).zip(readings) {
         let before = counts.last().map(|last| &readings[last.place as usize]);
@@ -142,7 +140,7 @@ fn differences(
         start: advance.span.0,
         end: advance.span.1,
         amount: advance.energy,
-        estimated: advance.estimated.contains(&true) || advance.seconds > usual * 3 / 2,
+        estimated: advance.estimated.contains(&true) || advance.spans_gap(usual),
         ..readings[advance.places[1] as usize]
     };
     advances.into_iter().map(amount).collect()

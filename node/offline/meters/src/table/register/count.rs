@@ -7,7 +7,7 @@ use crate::base::timestamp::{IntervalLabel, Moment};
 use crate::counters::seams::Side;
 use crate::counters::{Count, CountAt};
 use crate::layout::Layout;
-use crate::output::advances::{Advance, Counts};
+use crate::output::advances::{Advance, Counts, usual_step};
 use crate::table::booking::Amount;
 use crate::table::stamp::{Stamp, calendar_day, length};
 
@@ -126,12 +126,18 @@ impl Register {
         if out.layout.descending {
             advances.reverse();
         }
+
+        // If a logger reads several meters in turn, the table's step is only the seconds from one meter to the next.
+        let step = match out.layout.step {
+            ..60 => usual_step(advances.iter().map(|advance| advance.seconds)),
+            step => step,
+        };
         let lower_row = usize::from(!out.layout.descending);
         for advance in advances {
             let amount = Amount {
                 span: advance.span,
                 energy: advance.energy,
-                estimated: advance.estimated[lower_row] || advance.seconds > out.layout.step,
+                estimated: advance.estimated[lower_row] || advance.spans_gap(step),
                 line: advance.places[lower_row].into(),
                 spans_next_row: false,
             };
