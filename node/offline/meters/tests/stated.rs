@@ -299,3 +299,25 @@ fn only_a_column_role_overrules_a_stated_start_or_end() {
         );
     }
 }
+
+#[test]
+fn a_signed_column_has_only_its_real_gaps_whichever_signs_each_file_has() {
+    let signs = [[0, 0], [0, 1], [0, -1], [1, -1]];
+    for entry in ["flow = 'drawn'", "flow = 'drawn', negative = 'fed-in'"] {
+        let layout = format!("{VIENNA}stamp = 'start'\ncolumns.'Grid (Wh)' = {{ {entry} }}");
+        let covered = |start: usize, signs: [i64; 2]| {
+            let rows = (start..start + 4).map(|at| format!("{};{}\n", clock(at), 200 * signs[at % 2]));
+            let file = format!("Time;Grid (Wh)\n{}", String::from_iter(rows));
+            let found = try_read("a.csv", file.as_bytes(), &layout).expect("a table");
+            found.summary.summary.covered
+        };
+        for first in signs {
+            for second in signs {
+                let mut all = covered(0, first);
+                all.join(&covered(5, second));
+                let gap = JUNE + 4..JUNE + 5;
+                assert_eq!(all.gaps("a", &all.time()), [[gap]], "{first:?} {second:?}");
+            }
+        }
+    }
+}

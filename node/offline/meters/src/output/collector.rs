@@ -346,11 +346,14 @@ impl<'a> Collector<'a> {
                 series.totals.drawn,
                 series.totals.fed_in,
             ) {
-                (Some(Flow::FedIn), ..) | (_, false, true) => Way::FedIn,
+                (Some(Flow::FedIn), ..) => Way::FedIn,
+                (_, false, true) => Way::Negative,
                 (Some(Flow::Drawn), ..) | (None, true, _) => Way::Drawn,
                 (None, false, false) => Way::Idle,
             };
-            report.covered.add(&series.value.meter, way, &series.seen);
+            report
+                .covered
+                .add(&series.value.meter, &series.value.label, way, &series.seen);
             meters.insert(series.value.meter);
             let Totals {
                 exact,

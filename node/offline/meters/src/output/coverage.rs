@@ -1,6 +1,6 @@
 //! Tracks which quarter-hours have values for each meter, and formats the gaps.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -128,6 +128,8 @@ pub(crate) enum Way {
     FedIn,
     /// Nothing but zeros: it may be either.
     Idle,
+    /// Only fed in, though the file doesn't restrict it to that: a signed column may draw in another file.
+    Negative,
 }
 
 /// Which quarter-hours have values. Labels of one direction are parts of the same energy: one of them is enough.
@@ -135,11 +137,28 @@ pub(crate) enum Way {
 pub struct Coverage {
     /// Drawn, fed in, idle.
     meters: BTreeMap<Arc<str>, [Epochs; 3]>,
+    /// The series that are drawn in some file.
+    drawing: BTreeSet<SeriesId>,
+    /// The quarter-hours that are [`Way::Negative`]. Only all files together show which direction they cover.
+    negative: BTreeMap<SeriesId, Epochs>,
 }
 
+/// A meter and a label.
+type SeriesId = (Arc<str>, Arc<str>);
+
 impl Coverage {
-    pub(crate) fn add(&mut self, meter: &Arc<str>, way: Way, epochs: &Epochs) {
-        self.meters.entry(Arc::clone(meter)).or_default()[way as usize].join(epochs);
+    pub(crate) fn add(&mut self, meter: &Arc<str>, label: &Arc<str>, way: Way, epochs: &Epochs) {
+        let [drawn, fed_in, idle] = self.meters.entry(Arc::clone(meter)).or_default();
+        let series = (Arc::clone(meter), Arc::clone(label));
+        match way {
+            Way::Drawn => {
+                drawn.join(epochs);
+                self.drawing.insert(series);
+            }
+            Way::FedIn => fed_in.join(epochs),
+            Way::Idle => idle.join(epochs),
+            Way::Negative => self.negative.entry(series).or_default().join(epochs),
+        }
     }
 
     /// Takes in what another file has.
@@ -148,11 +167,16 @@ impl Coverage {
             let own = self.meters.entry(Arc::clone(meter)).or_default();
             own.iter_mut().zip(ways).for_each(|(own, other)| own.join(other));
         }
+        self.drawing.extend(other.drawing.iter().cloned());
+        for (series, epochs) in &other.negative {
+            self.negative.entry(series.clone()).or_default().join(epochs);
+        }
     }
 
     /// From the first quarter-hour that any meter has to behind the last.
     pub fn time(&self) -> Range<u64> {
-        let ranges = || self.meters.values().flatten().filter_map(Epochs::range);
+        let all = || self.meters.values().flatten().chain(self.negative.values());
+        let ranges = || all().filter_map(Epochs::range);
         let first = ranges().map(|(first, _)| first).min().unwrap_or(0);
         let end = ranges().map(|(_, last)| last + 1).max().unwrap_or(0);
         first.max(0).unsigned_abs()..end.max(0).unsigned_abs()
@@ -165,19 +189,32 @@ impl Coverage {
 
     /// The parts of a time in which a meter has no values; twice if it lacks others in what it fed in than in what it drew.
     pub fn gaps(&self, meter: &str, time: &Range<u64>) -> Vec<Vec<Range<u64>>> {
-        let Some([drawn, fed_in, idle]) = self.meters.get(meter) else {
+        let Some([mut drawn, mut fed_in, idle]) = self.meters.get(meter).cloned() else {
             return Vec::new();
         };
+
+        let first: SeriesId = (meter.into(), "".into());
+        let own = self
+            .negative
+            .range(first..)
+            .take_while(|((id, _), _)| **id == *meter);
+        for (series, epochs) in own {
+            if self.drawing.contains(series) {
+                drawn.join(epochs);
+            } else {
+                fed_in.join(epochs);
+            }
+        }
+
         let ways = [drawn, fed_in].into_iter().filter(|way| way.range().is_some());
         let mut all: Vec<_> = ways
-            .map(|way| {
-                let mut known = way.clone();
-                known.join(idle);
+            .map(|mut known| {
+                known.join(&idle);
                 gaps(&known, time)
             })
             .collect();
         if all.is_empty() {
-            all.push(gaps(idle, time));
+            all.push(gaps(&idle, time));
         }
         all.dedup();
         all.retain(|gaps| !gaps.is_empty());
@@ -275,11 +312,11 @@ mod tests {
     fn a_month_without_sun_is_no_gap_and_a_missing_file_is_one() {
         let meter: Arc<str> = "m".into();
         let mut covered = Coverage::default();
-        covered.add(&meter, Way::Drawn, &epochs(&[100, 101, 102, 130]));
-        covered.add(&meter, Way::Idle, &epochs(&[100, 101]));
-        covered.add(&meter, Way::FedIn, &epochs(&[102, 130]));
+        covered.add(&meter, &"in".into(), Way::Drawn, &epochs(&[100, 101, 102, 130]));
+        covered.add(&meter, &"out".into(), Way::Idle, &epochs(&[100, 101]));
+        covered.add(&meter, &"out".into(), Way::FedIn, &epochs(&[102, 130]));
         let mut other = Coverage::default();
-        other.add(&"n".into(), Way::Drawn, &epochs(&[99]));
+        other.add(&"n".into(), &"in".into(), Way::Drawn, &epochs(&[99]));
         covered.join(&other);
         assert_eq!(covered.time(), 99..131);
         let found = covered.gaps("m", &covered.time());
