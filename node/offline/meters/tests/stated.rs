@@ -321,3 +321,33 @@ fn a_signed_column_has_only_its_real_gaps_whichever_signs_each_file_has() {
         }
     }
 }
+
+#[test]
+fn a_bearing_is_no_register() {
+    let layout =
+        format!("{VIENNA}no_guess = true\nstamp = 'start'\ncolumns.'Power (W)' = {{ flow = 'fed-in' }}");
+    let angle: fn(usize) -> String = |hour| (hour * 73 % 360).to_string();
+    let compass: fn(usize) -> String = |hour| ["N", "NE", "E", "S", "SW", "W"][hour % 6].to_owned();
+    for (heading, bearing) in [
+        ("Wind direction (deg)", angle),
+        ("WindDirection", angle),
+        ("Nacelle direction", angle),
+        ("Richtung (°)", angle),
+        ("Wind direction", compass),
+        ("Direction du vent", compass),
+    ] {
+        let file = day(&format!("Time;Power (W);{heading}"), |hour| {
+            format!("{};{}", sun(hour), bearing(hour))
+        });
+        let found = read("a.csv", &file, &layout);
+        assert_eq!(found.totals(), (0, 14_400), "{heading}");
+        assert!(
+            found
+                .values
+                .iter()
+                .all(|value| &*value.label == "Power" && !value.estimated),
+            "{heading}"
+        );
+        found.assert_notes(&format!("not taken: {heading}"));
+    }
+}

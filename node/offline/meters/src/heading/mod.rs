@@ -19,8 +19,8 @@ pub(crate) mod quantity;
 pub(crate) mod rank;
 mod vocabulary;
 use vocabulary::{
-    AMOUNT, CALENDAR, COUNTER, DEVICE, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, METER_ID, MOMENTARY, PEAK,
-    PERIOD, PLANNED, POWER, PRICE, QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
+    AMOUNT, CALENDAR, COUNTER, DEVICE, DIRECTION, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, METER_ID,
+    MOMENTARY, PEAK, PERIOD, PLANNED, POWER, PRICE, QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
 };
 
 /// What a heading says in plain words: `+A` and `P+` are drawn, `A-` is fed in, and `energiaVertida` is two words.
@@ -473,7 +473,12 @@ impl Heading {
     }
 
     pub(crate) fn is_register(&self) -> bool {
-        self.has(REGISTER)
+        let is_bearing = self.is_measurement || self.has(&["wind", "vent", "vind"]);
+        self.has(REGISTER) || self.is_direction() && !is_bearing
+    }
+
+    pub(crate) fn is_direction(&self) -> bool {
+        self.has(DIRECTION) && !self.has(REGISTER)
     }
 
     pub(crate) fn is_unit(&self) -> bool {

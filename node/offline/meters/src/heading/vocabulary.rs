@@ -129,12 +129,9 @@ pub(super) const REGISTER: &[&str] = &[
     "energydirection",
     "obis",
     "kennzahl",
-    "richtung",
-    "direction",
-    "richting",
-    "sens",
-    "retning",
 ];
+/// Headings of a column of registers too, unless it has the direction of something else.
+pub(super) const DIRECTION: &[&str] = &["richtung", "direction", "richting", "sens", "retning"];
 pub(super) const UNIT: &[&str] = &[
     "unit",
     "units",

@@ -7,6 +7,9 @@ use super::clean;
 use crate::heading::Heading;
 use crate::options::Role;
 
+/// Codes for the direction of energy are few: two of active energy, and at most six of reactive energy.
+const MAX_DIRECTION_CODES: usize = 8;
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Descriptors {
     pub(crate) meter: Option<usize>,
@@ -51,7 +54,9 @@ impl Descriptors {
         };
         let mut descriptors = Self {
             meter: meters.first().copied().or_else(other),
-            register: named(Role::Register, Heading::is_register).first().copied(),
+            register: named(Role::Register, Heading::is_register)
+                .into_iter()
+                .find(|column| !has_angles(table, *column)),
             kinds: Vec::new(),
             step: None,
             step_is_seconds: false,
@@ -113,6 +118,18 @@ pub(super) fn describing(columns: &[usize], value: usize, values: &[usize]) -> O
         false => columns.get(columns.partition_point(|column| *column <= value)),
     }
     .copied()
+}
+
+/// Whether a column of directions has too many different numbers for those of energy.
+fn has_angles(table: &Candidate<'_>, column: usize) -> bool {
+    if !table.headings[column].is_direction() || table.role(column).is_some() || !table.is_numeric(column) {
+        return false;
+    }
+    let texts = table.texts(column);
+    texts.len() > MAX_DIRECTION_CODES
+        && !texts
+            .iter()
+            .any(|text| table.options.registers.contains_key(*text))
 }
 
 /// Whether a column says which meter a row belongs to.
