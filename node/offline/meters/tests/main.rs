@@ -25,3 +25,4 @@ mod steps;
 mod strict;
 mod suggested;
 mod support;
+mod times;

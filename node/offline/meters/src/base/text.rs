@@ -1,5 +1,7 @@
 //! Normalises text into words, and file names into stems.
 
+use std::borrow::Cow;
+
 use unicode_normalization::UnicodeNormalization as _;
 
 /// Splits text at everything but letters and digits, into lower-case words without accents.
@@ -21,6 +23,14 @@ pub(crate) fn words(text: &str) -> Vec<String> {
         .split_whitespace()
         .map(str::to_owned)
         .collect()
+}
+
+/// Replaces non-breaking, thin and other Unicode spaces with ordinary ones.
+pub(crate) fn plain_spaces(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() {
+        return text.into();
+    }
+    text.replace(char::is_whitespace, " ").into()
 }
 
 pub(crate) fn stem(name: &str) -> String {

@@ -6,11 +6,12 @@ use jiff::fmt::strtime;
 
 use crate::base::error::Error;
 use crate::base::number::is_number;
+use crate::base::text::plain_spaces;
 use crate::input::csv::{Row, Rows};
 
 pub(crate) fn apply<'a>(mut rows: Rows<'a>, format: &str) -> Rows<'a> {
     let mut format = Format {
-        text: format.to_owned(),
+        text: plain_spaces(format).into_owned(),
         places: Vec::new(),
         has_matched: false,
     };
@@ -118,7 +119,9 @@ impl Format {
         if cells.contains(&"") {
             return None;
         }
-        let text = cells.join(" ").replace("a.m.", "am").replace("p.m.", "pm");
+        let text = plain_spaces(&cells.join(" "))
+            .replace("a.m.", "am")
+            .replace("p.m.", "pm");
         let parse = |text: &str| strtime::parse(&self.text, text).ok();
         // The parser knows no hour 24, so that is read as 23 and corrected.
         let end_of_day = || {

@@ -1,5 +1,6 @@
 //! The time of a value, and the interval that it stands for.
 
+use jiff::Timestamp;
 use jiff::civil::DateTime;
 
 use crate::base::fast_path;
@@ -131,6 +132,21 @@ pub(super) fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -
         }
         _ => layout.step,
     })
+}
+
+/// The start by the new clock, if a row begins just as the clocks change and has the old clock's time for that: `02:00` to `01:15`.
+pub(super) fn start_by_new_clock(from: Moment, until: Moment, layout: &Layout) -> Option<DateTime> {
+    let (Moment::Local(from), Moment::Local(until)) = (from, until) else {
+        return None;
+    };
+    if (1..=3_600).contains(&by_clock(from, until)) {
+        return None;
+    }
+
+    let just_before = crate::base::timestamp::at(from.date(), seconds_of(from) - 1)?;
+    let instant = Timestamp::from_second(layout.clock.seconds(just_before, false)? + 1).ok()?;
+    let start = layout.clock.zone().to_datetime(instant);
+    (1..=3_600).contains(&by_clock(start, until)).then_some(start)
 }
 
 /// The day of 23 to 25 hours that starts or ends at a local time.

@@ -5,6 +5,7 @@ use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
 
 use crate::base::fast_path;
+use crate::base::text::plain_spaces;
 
 mod fixed_width;
 mod local_time;
@@ -98,6 +99,7 @@ impl ParsedTime {
         {
             return Some(time);
         }
+        let text = &*plain_spaces(text);
         Self::plain(text, order).or_else(|| Self::plain(&verbose::plain(text)?, order))
     }
 
@@ -114,6 +116,7 @@ impl ParsedTime {
                 ..end
             })
         };
+        let text = &*plain_spaces(text);
         end(text).or_else(|| end(&verbose::plain(text)?))
     }
 
@@ -418,7 +421,9 @@ mod tests {
             "46320.09375",
             "46320,0938",
         ] {
-            assert_eq!(read(text), local, "{text}");
+            for space in [" ", "\u{a0}", "\u{2009}", "\u{202f}", "\u{3000}"] {
+                assert_eq!(read(&text.replace(' ', space)), local, "{text} {space:?}");
+            }
         }
         let exact = Some(Moment::Exact(1_792_887_300));
         for text in [

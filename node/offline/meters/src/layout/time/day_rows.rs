@@ -27,14 +27,19 @@ pub(in crate::layout) fn times(names: &[String]) -> Option<Times> {
     by_clock(names).or_else(|| by_number(names))
 }
 
-/// `00:00-00:15`, `00:00`; or `00:15` to `24:00`, which name ends.
+/// `00:00-00:15`, `00:00`; or `00:15` to `24:00`, which name ends. They may be in brackets.
 fn by_clock(names: &[String]) -> Option<Times> {
     let mut is_span = false;
     let mut columns: BTreeMap<usize, i64> = names
         .iter()
         .enumerate()
         .filter_map(|(column, name)| {
-            let written = ParsedTime::parse(name, None).filter(|written| written.date.is_none())?;
+            let bare = name
+                .trim()
+                .strip_prefix(['[', '('])
+                .and_then(|rest| rest.strip_suffix([']', ')']));
+            let written =
+                ParsedTime::parse(bare.unwrap_or(name), None).filter(|written| written.date.is_none())?;
             is_span |= written.is_span;
             Some((column, written.seconds?))
         })

@@ -30,7 +30,9 @@ pub(in crate::layout) fn find(
         .collect();
     let labels = when.columns().into_iter().filter_map(|column| {
         let cell = table.cells(column).next()?;
-        let label = cell.rsplit(['(', ')', ' ']).find(|part| !part.is_empty())?;
+        let label = cell
+            .rsplit(|c: char| c.is_whitespace() || matches!(c, '(' | ')'))
+            .find(|part| !part.is_empty())?;
         ParsedTime::parse(cell, None)?.offset.is_none().then_some(label)
     });
     let mut texts = headings

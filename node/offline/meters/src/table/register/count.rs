@@ -9,7 +9,7 @@ use crate::counters::{Count, CountAt};
 use crate::layout::Layout;
 use crate::output::advances::{Advance, Counts, usual_step};
 use crate::table::booking::Amount;
-use crate::table::stamp::{Stamp, calendar_day, length};
+use crate::table::stamp::{Stamp, calendar_day};
 
 /// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before a seam.
 const SMALLEST_PART: usize = 2_048;
@@ -64,10 +64,7 @@ impl Register {
             }
             Stamp::One(moment, _) => self.seconds(moment, clock, descending)?,
             Stamp::From(start) => start + layout.step,
-            Stamp::Between(from, until) => {
-                let start = self.seconds(from, clock, descending)?;
-                start + length(start, from, until, layout)?
-            }
+            Stamp::Between(from, until) => self.span(from, until, layout)?.1,
         })
     }
 

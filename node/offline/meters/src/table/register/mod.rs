@@ -17,7 +17,7 @@ use crate::layout::shape::{Daily, Trend};
 use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::table::booking::{Amount, Booking};
-use crate::table::stamp::{Stamp, aligned, calendar_day, length, seconds_of};
+use crate::table::stamp::{Stamp, aligned, calendar_day, length, seconds_of, start_by_new_clock};
 
 /// A value as its row gives it.
 #[derive(Clone, Copy, Debug)]
@@ -184,6 +184,7 @@ impl Register {
         let is_skipped = |local: DateTime| local.hour() < 5 && layout.clock.is_skipped(local);
         let (mut is_filler, mut ends_at_change) = (false, false);
         match reading.stamp {
+            Stamp::Between(from, until) if start_by_new_clock(from, until, layout).is_some() => {}
             Stamp::Between(Moment::Local(start), _)
             | Stamp::One(Moment::Local(start), IntervalLabel::Start)
                 if layout.clock.is_skipped(start) =>
@@ -210,12 +211,7 @@ impl Register {
             {
                 calendar_day(local, label, layout).ok_or(NEVER)?
             }
-            Stamp::Between(from, until) => {
-                let start = self
-                    .seconds(from, &layout.clock, layout.descending)
-                    .ok_or(NEVER)?;
-                (start, start + length(start, from, until, layout).ok_or(NEVER)?)
-            }
+            Stamp::Between(from, until) => self.span(from, until, layout).ok_or(NEVER)?,
             Stamp::One(moment, IntervalLabel::Start) => {
                 let start = self
                     .seconds(moment, &layout.clock, layout.descending)
@@ -302,6 +298,19 @@ impl Register {
             }
             Moment::Local(local) => clock.seconds(local, false),
         }
+    }
+
+    /// Unix seconds of both ends of a row.
+    fn span(&mut self, from: Moment, until: Moment, layout: &Layout) -> Option<(i64, i64)> {
+        let corrected = start_by_new_clock(from, until, layout);
+        let from = corrected.map_or(from, Moment::Local);
+
+        // A corrected time counts as an occurrence too, but is the later one even if the earlier row is missing.
+        let mut start = self.seconds(from, &layout.clock, layout.descending)?;
+        if let Some(local) = corrected {
+            start = layout.clock.seconds(local, true)?;
+        }
+        Some((start, start + length(start, from, until, layout)?))
     }
 
     /// Where a stamp names the end, the first of the two hours may end at 03:00 by the file, and by the clock at 02:00 again.

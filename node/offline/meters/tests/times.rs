@@ -1,0 +1,99 @@
+//! How tables write their times, and which of several columns of times is taken.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use crate::support::{JUNE, Read, load, read};
+
+const BERLIN: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
+const START: i64 = JUNE.cast_signed() * 900;
+const HOUR: i64 = 3_600;
+
+fn written(seconds: i64, zone: &str, format: &str) -> String {
+    let time = Timestamp::from_second(seconds).expect("a time");
+    time.in_tz(zone).expect("a zone").strftime(format).to_string()
+}
+
+fn local(seconds: i64, format: &str) -> String {
+    written(seconds, "Europe/Berlin", format)
+}
+
+/// A table of 48 rows from `start` on. `times` gives a row's other cells by its Unix seconds.
+fn table(headings: &str, start: i64, step: i64, times: impl Fn(i64) -> String) -> String {
+    let row = |at: usize| {
+        format!(
+            "{};{}\n",
+            times(start + step * i64::try_from(at).expect("small")),
+            load(at)
+        )
+    };
+    format!(
+        "{headings};Consumption (Wh)\n{}",
+        String::from_iter((0..48).map(row))
+    )
+}
+
+/// Checks that each row of such a table was booked at its time.
+#[track_caller]
+fn assert_placed(found: &Read, start: i64, step: i64) {
+    let mut rows = [0; 48];
+    for value in &found.values {
+        let row = (value.epoch.cast_signed() * 900 - start).div_euclid(step);
+        rows[usize::try_from(row).expect("no value is early")] += value.drawn;
+    }
+    assert_eq!(rows, std::array::from_fn(load));
+}
+
+#[test]
+fn any_space_may_stand_in_a_time() {
+    for space in ['\u{a0}', '\u{2009}', '\u{202f}'] {
+        let spans = table("Time period", START, 900, |at| {
+            format!("{}{space}to {}", local(at, "%F %T"), local(at + 900, "%F %T"))
+        });
+        assert_placed(&read("a.csv", spans.as_bytes(), BERLIN), START, 900);
+
+        let starts = table("Start", START, 900, |at| local(at, &format!("%F %I:%M{space}%p")));
+        for typed in [' ', space] {
+            let layout = format!("{BERLIN}time_format = '%F %I:%M{typed}%p'");
+            assert_placed(&read("a.csv", starts.as_bytes(), &layout), START, 900);
+        }
+    }
+}
+
+#[test]
+fn a_row_may_start_by_the_old_clock_and_end_by_the_new() {
+    for name in ["America/Chicago", "Europe/Berlin"] {
+        let zone = TimeZone::get(name).expect("a zone");
+        let by_old_clock = |seconds: i64, format: &str| {
+            let offset = zone.to_offset(Timestamp::from_second(seconds - 1).expect("a time"));
+            written(seconds + i64::from(offset.seconds()), "UTC", format)
+        };
+        let layout = format!("time_zone = '{name}'");
+
+        for change in zone
+            .following(Timestamp::from_second(START).expect("a time"))
+            .take(2)
+        {
+            let start = change.timestamp().as_second() - 2 * HOUR;
+            for step in [900, 1_800, HOUR] {
+                let file = table("Date;Start time;End time", start, step, |at| {
+                    format!("{};{}", by_old_clock(at, "%F;%R"), by_old_clock(at + step, "%R"))
+                });
+                assert_placed(&read("a.csv", file.as_bytes(), &layout), start, step);
+
+                let mut lines = Vec::from_iter(file.lines());
+                lines[1..].reverse();
+                assert_placed(&read("a.csv", lines.join("\n").as_bytes(), &layout), start, step);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_days_columns_may_have_their_times_in_brackets() {
+    let ends = String::from_iter((1..=48).map(|half| format!(";[{:02}:{:02}]", half / 2, half % 2 * 30)));
+    let values = String::from_iter((0..48).map(|half| format!(";{}", load(half))));
+    let file = format!("Date;Total Units{ends}\nJun 1 2026 12:00AM;18000{values}\n");
+    let layout = format!("{BERLIN}flow = 'drawn'\nunit = 'Wh'");
+    assert_placed(&read("a.csv", file.as_bytes(), &layout), START, 1_800);
+}
