@@ -50,6 +50,8 @@ pub struct Layout {
     pub(crate) is_drafting: bool,
     /// Whether a draft has made up a unit, so that any number may be a power.
     pub(crate) has_open_unit: bool,
+    /// Whether a draft has made up the time zone.
+    pub(crate) has_open_zone: bool,
     pub(crate) tables: Vec<SavedTable>,
     /// Assumptions that no option expresses, and that the user has seen.
     pub(crate) accepted: BTreeSet<String>,

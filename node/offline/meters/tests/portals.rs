@@ -90,7 +90,7 @@ fn registers_that_count_the_same_again_or_something_else_are_left_out() {
         "",
         &[("M", JUNE, -100), ("M", JUNE, 400)],
     );
-    assert_eq!(summary.ignored, ["1-1:3.29.0"]);
+    assert_eq!(summary.ignored, ["Enddatum", "1-1:3.29.0"]);
     // Codes that nobody here knows are asked for, and can be told.
     let codes = "Datum;Zeit;Register;Menge (kWh)\n01.06.2026;00:00;GC;0,4\n01.06.2026;00:00;GG;0,1\n01.06.2026;00:00;X;9\n";
     let asked = asks(codes, "");

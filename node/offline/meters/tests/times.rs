@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::support::{JUNE, Read, load, read};
+use crate::support::{JUNE, Read, answer, load, question, read, read_or_draft, save, try_read};
 
 const BERLIN: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
 const START: i64 = JUNE.cast_signed() * 900;
@@ -96,4 +96,114 @@ fn a_days_columns_may_have_their_times_in_brackets() {
     let file = format!("Date;Total Units{ends}\nJun 1 2026 12:00AM;18000{values}\n");
     let layout = format!("{BERLIN}flow = 'drawn'\nunit = 'Wh'");
     assert_placed(&read("a.csv", file.as_bytes(), &layout), START, 1_800);
+}
+
+const STARTS: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\nstamp = 'start'\n";
+
+fn utc(seconds: i64, format: &str) -> String {
+    written(seconds, "UTC", format)
+}
+
+/// When a row was stored: some irregular hours later.
+fn stored(seconds: i64) -> String {
+    local(seconds + 3 * HOUR + seconds % 1_013, "%F %T")
+}
+
+#[test]
+fn a_timestamp_is_preferred_to_its_date_and_hour() {
+    for step in [900, HOUR] {
+        for zone in ["UTC", "Europe/Berlin"] {
+            let first = table("timestamp;date;hour", START, step, |at| {
+                utc(at, "%FT%TZ;") + &written(at, zone, "%F;%-H")
+            });
+            let last = table("date;hour;timestamp", START, step, |at| {
+                written(at, zone, "%F;%-H;") + &utc(at, "%s")
+            });
+            for file in [first, last] {
+                let found = read("a.csv", file.as_bytes(), STARTS);
+                assert_placed(&found, START, step);
+                found.assert_notes("not taken: date, hour (");
+            }
+        }
+    }
+}
+
+#[test]
+fn times_that_agree_are_listed_without_a_question() {
+    let rows: [fn(i64) -> String; 7] = [
+        |at| local(at, "%F %T;") + &local(at + HOUR, "%F %T"),
+        |at| local(at, "%F %R;") + &local(at + HOUR - 60, "%F %R"),
+        |at| local(at, "%F %T;") + &utc(at, "%FT%TZ"),
+        |at| utc(at, "%FT%TZ;") + &local(at, "%F %T"),
+        |at| utc(at, "%FT%TZ;") + &written(at, "Asia/Kolkata", "%FT%T%:z"),
+        |at| local(at, "%F %T;%F 23:41:07"),
+        |at| local(at, "%F %T;2027-01-05 08:12:00"),
+    ];
+    // The clocks go back within the second period.
+    for start in [START, START + 145 * 24 * HOUR] {
+        for row in rows {
+            let found = read("a.csv", table("Time;Other", start, HOUR, row).as_bytes(), STARTS);
+            assert_placed(&found, start, HOUR);
+            found.assert_notes("not taken: Other (");
+        }
+    }
+}
+
+#[test]
+fn times_that_disagree_are_a_question_that_one_edit_answers() {
+    let with = |headings, row: fn(i64) -> String| table(headings, START, HOUR, row);
+    for (right, file) in [
+        ("Time", with("Time;Other", |at| local(at, "%F %T;") + &stored(at))),
+        ("Time", with("Other;Time", |at| stored(at) + &local(at, ";%F %T"))),
+        (
+            "Time",
+            with("Date;Time;Other", |at| local(at, "%F;%R;") + &stored(at)),
+        ),
+        (
+            "Hour",
+            with("Date;Hour;Other", |at| local(at, "%F;%-H;") + &stored(at)),
+        ),
+        ("Time", with("Other;Time", |at| utc(at, "%F %T;%FT%TZ"))),
+        (
+            "Time",
+            with("Other;Time", |at| utc(at, "%F %T;") + &local(at, "%F %T")),
+        ),
+    ] {
+        let draft = read_or_draft("a.csv", file.as_bytes(), BERLIN)
+            .err()
+            .expect(&file);
+        assert!(draft.contains("columns.\"Other\" = \"?\""), "{draft}");
+
+        let answered = answer(&draft, &[(right, "'start'")]);
+        for layout in [answered, format!("{BERLIN}columns.{right} = 'start'")] {
+            assert_placed(&read("a.csv", file.as_bytes(), &layout), START, HOUR);
+        }
+    }
+}
+
+#[test]
+fn a_saved_layout_keeps_its_times_unless_the_file_proves_them_wrong() {
+    // In winter, a wrong zone moves the times by just one step.
+    for start in [START, START + 200 * 24 * HOUR] {
+        let with = |row: fn(i64) -> String| table("date;hour;timestamp", start, HOUR, row);
+        // Releases up to 0.7.0 saved this layout whatever the last column had.
+        let saved = save("a.csv", with(|at| local(at, "%F;%-H;text")).as_bytes(), STARTS).expect("saved");
+        let saved = format!("no_guess = true\n{saved}");
+
+        let agreeing = with(|at| local(at, "%F;%-H;") + &utc(at, "%FT%TZ"));
+        let unrelated = with(|at| local(at, "%F;%-H;") + &stored(at));
+        for file in [agreeing, unrelated] {
+            assert_placed(
+                &try_read("a.csv", file.as_bytes(), &saved).expect("a table"),
+                start,
+                HOUR,
+            );
+        }
+
+        let (finding, _) = question("a.csv", with(|at| utc(at, "%F;%-H;%FT%TZ")).as_bytes(), &saved);
+        assert!(
+            finding.contains("Europe/Berlin, contradicts timestamp"),
+            "{finding}"
+        );
+    }
 }

@@ -49,6 +49,8 @@ pub(crate) enum Point {
     Sign(String),
     /// What the texts under this heading identify.
     Role(String),
+    /// Which of these headings has the times of the values. The first is the likeliest.
+    Times(Vec<String>),
     /// Which flags under this heading mark estimates.
     Flags(String),
     /// No key expresses it. Such a guess is confirmed by listing it under `accepted`.
@@ -69,7 +71,7 @@ impl Point {
     pub(crate) fn key(&self) -> &'static str {
         match self {
             Self::Key(key) => key.name(),
-            Self::Columns(_) | Self::Sign(_) | Self::Role(_) | Self::Flags(_) => "columns",
+            Self::Columns(_) | Self::Sign(_) | Self::Role(_) | Self::Times(_) | Self::Flags(_) => "columns",
             Self::Registers(_) => "registers",
             Self::Other => "accepted",
         }

@@ -272,8 +272,19 @@ impl Draft {
             }
             Point::Role(name) => {
                 options.columns.insert(name.clone(), Column::Role(Role::Meter));
-                self.roles.insert(name.clone(), finding);
+                self.roles.insert(
+                    name.clone(),
+                    format!(r#""meter", "register" or "ignore": {finding}"#),
+                );
                 return;
+            }
+            Point::Times(names) => {
+                for (place, name) in names.iter().enumerate() {
+                    let role = if place == 0 { Role::Start } else { Role::Ignore };
+                    options.columns.insert(name.clone(), Column::Role(role));
+                    self.roles
+                        .insert(name.clone(), r#""start", "end" or "ignore""#.to_owned());
+                }
             }
             Point::Flags(name) => {
                 options.columns.insert(
@@ -367,7 +378,10 @@ fn make_up(key: Key, numbers: Numbers, trial: &mut Layout) {
         Key::Peak => options.peak_kw = Some("1".to_owned()),
         Key::Counter => options.counter = Some(numbers == Numbers::Readings),
         Key::Decimal => options.decimal = Some(DecimalMark::Point),
-        Key::Zone => options.time_zone = Some("UTC".to_owned()),
+        Key::Zone => {
+            options.time_zone = Some("UTC".to_owned());
+            trial.has_open_zone = true;
+        }
         Key::Dates => options.dates = Some(DateOrder::DayFirst),
         Key::FirstDay => options.first_day = Some("2001-01-01".to_owned()),
         Key::Stamp => options.stamp = Some(IntervalLabel::Start),

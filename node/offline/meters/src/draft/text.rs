@@ -126,13 +126,9 @@ impl Draft {
         for one in self.columns.iter().filter(|_| lists_columns) {
             points.push((path("columns", &one.name), self.entry(one), one.total.describe()));
         }
-        for (name, finding) in &self.roles {
+        for (name, remark) in &self.roles {
             points.retain(|(known, ..)| *known != path("columns", name));
-            points.push((
-                path("columns", name),
-                OPEN.into(),
-                format!(r#""meter", "register" or "ignore": {finding}"#),
-            ));
+            points.push((path("columns", name), OPEN.into(), remark.clone()));
         }
         for (name, finding) in &self.flags {
             let entry = Table::from_iter([("estimated".to_owned(), OPEN.into())]);

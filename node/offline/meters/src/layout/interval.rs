@@ -23,6 +23,8 @@ pub(super) struct Stamps {
     pub(super) descending: bool,
     /// Each row's stamp in seconds, as the file's clock shows it.
     pub(super) shown: Vec<Option<i64>>,
+    /// The same less each stamp's offset from UTC, where it has one.
+    pub(super) exact: Vec<Option<i64>>,
     /// The first row's offset from UTC in seconds, if it has one.
     pub(super) offset: Option<i64>,
     is_utc: bool,
@@ -159,6 +161,7 @@ impl Stamps {
             step_changes: is_short_and_uneven(&distinct, step),
             descending: direction < 0 || direction == 0 && times.first() > times.last(),
             shown: all.iter().map(|row| row.map(|(shown, ..)| shown)).collect(),
+            exact: all.iter().map(|row| row.map(|(_, exact, _)| exact)).collect(),
             offset: written()
                 .next()
                 .and_then(|first| Some(first.offset?.seconds().into())),

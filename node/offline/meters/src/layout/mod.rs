@@ -279,7 +279,8 @@ impl Layout {
             .decimal
             .or(known.and_then(|known| known.layout.decimal));
         table.has_saved_mark = options.decimal != stated_mark;
-        let Some(mut when) = time_columns::when(&table) else {
+        let all_times = time_columns::find(&table);
+        let Some(mut when) = time_columns::when(&table, &all_times) else {
             let is_daily = table.has_only_days();
             return Ok(if is_daily {
                 Detected::Daily(Error::OnlyDays(header.line))
@@ -333,6 +334,7 @@ impl Layout {
         let found = Self::decide(
             &table,
             (when.clone(), &stamps, order),
+            &all_times,
             descriptors.clone(),
             title,
             notes,
@@ -382,11 +384,24 @@ impl Layout {
     fn decide(
         table: &Candidate<'_>,
         (mut when, stamps, order): (TimeColumns, &Stamps, Result<Option<DateOrder>, Error>),
+        all_times: &time_columns::Found,
         descriptors: Descriptors,
         title: &Title,
         mut notes: Notes,
     ) -> Result<Detected, Error> {
-        let (options, times) = (table.options, when.columns());
+        let options = table.options;
+        let mut times = when.columns();
+        for column in reasons::other_times::unused(table, all_times, &when) {
+            if !descriptors.has(column) {
+                notes.skip(
+                    Reason::Known,
+                    table.name(column),
+                    "the times are taken from another column",
+                );
+                times.insert(column);
+            }
+        }
+
         let free =
             (0..table.names.len()).filter(|column| !times.contains(column) && !descriptors.has(*column));
         let (numeric, rest): (Vec<usize>, Vec<usize>) = match &when {
@@ -541,6 +556,13 @@ impl Layout {
                 Advice::choices(Key::Zone),
             )
         })?;
+        reasons::other_times::review(
+            table,
+            all_times,
+            (&when, stamps),
+            (order, clock.zone()),
+            &mut notes,
+        )?;
         match &mut when {
             TimeColumns::One(at, _) if at.time == Some(at.date) && options.first_day.is_none() => {
                 let question = format!("line {}: the profile has times, but no day", table.line);

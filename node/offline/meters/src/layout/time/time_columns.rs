@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime};
+use jiff::tz::Offset;
+
+use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
 use crate::layout::candidate::Candidate;
 use crate::layout::{day_rows, periods};
 use crate::options::{Column, Role};
@@ -96,9 +98,22 @@ impl TimeColumns {
 /// Columns with moments of one kind, and the ends that their headings name.
 type Stamps = Vec<(usize, Option<IntervalLabel>)>;
 
-/// Which columns say when.
-pub(in crate::layout) fn when(table: &Candidate<'_>) -> Option<TimeColumns> {
-    let (mut dates, mut times, mut both): (Stamps, Stamps, Stamps) = Default::default();
+/// The largest distance of a time zone from UTC, in seconds.
+pub(in crate::layout) const MAX_ZONE_SHIFT: i64 = 14 * 3_600;
+
+/// All columns that could say when.
+#[derive(Clone, Default)]
+pub(in crate::layout) struct Found {
+    pub(in crate::layout) dates: Stamps,
+    pub(in crate::layout) times: Stamps,
+    /// Those with both a date and a time.
+    pub(in crate::layout) both: Stamps,
+    /// The numbers of the hours of the first of the `dates`.
+    pub(in crate::layout) hour: Option<usize>,
+}
+
+pub(in crate::layout) fn find(table: &Candidate<'_>) -> Found {
+    let mut found = Found::default();
     for column in 0..table.names.len() {
         let said = table.role(column);
         if !matches!(
@@ -115,20 +130,80 @@ pub(in crate::layout) fn when(table: &Candidate<'_>) -> Option<TimeColumns> {
         };
         match table.written(column) {
             Some(written) if written.date.is_some() && written.seconds.is_some() => {
-                both.push((column, names))
+                found.both.push((column, names))
             }
-            Some(written) if written.date.is_some() => dates.push((column, names)),
-            Some(_) => times.push((column, names)),
-            None if heading.is_hour() && dates.len() == 1 && table.is_numeric(column) => {
-                return Some(TimeColumns::Hour {
-                    date: dates[0].0,
-                    hour: column,
-                    names: IntervalLabel::End,
-                });
+            Some(written) if written.date.is_some() => found.dates.push((column, names)),
+            Some(_) => found.times.push((column, names)),
+            None if heading.is_hour() && found.dates.len() == 1 && table.is_numeric(column) => {
+                found.hour.get_or_insert(column);
             }
             None => {}
         }
     }
+
+    // A column that the layout names comes before the others.
+    found
+        .both
+        .sort_by_key(|(column, _)| table.role(*column).is_none());
+    found
+}
+
+/// Whether a column of timestamps is taken instead of those of a date and an hour.
+fn replaces_hours(table: &Candidate<'_>, timestamp: usize, date: usize, hour: usize) -> bool {
+    // A saved layout ignores the hours, unless it was made for them. So was `stamp = "end"` if they count up to 24.
+    let are_hours_meant = table.role(date).or(table.role(hour)).is_some()
+        || table.saved.is_some()
+        || table.options.stamp == Some(IntervalLabel::End) && periods::highest(table, hour) >= 24;
+    if are_hours_meant || !table.varies(timestamp) {
+        return false;
+    }
+
+    let seconds = |cell: &str| {
+        let written = ParsedTime::parse(cell, table.options.dates)?;
+        let shown = at(written.date?, written.seconds.unwrap_or(0))?;
+        Some(Offset::UTC.to_timestamp(shown).ok()?.as_second())
+    };
+    let shift = |row: &Vec<String>| {
+        let hours = i64::from(row.get(hour)?.trim().split('.').next()?.parse::<u8>().ok()?);
+        Some(seconds(row.get(timestamp)?)? - seconds(row.get(date)?)? - hours * 3_600)
+    };
+    let shifts = BTreeSet::from_iter(table.sample.rows.iter().filter_map(shift));
+    let (Some(least), Some(most)) = (shifts.first(), shifts.last()) else {
+        return false;
+    };
+
+    // The time at which a row was stored is neither within its hour, nor a round time in another zone.
+    let is_within_hour = *least >= 0 && *most < 3_600;
+    let is_round = |shift: &i64| shift % 60 == 0 && shift.abs() <= MAX_ZONE_SHIFT;
+    is_within_hour || most - least < 2 * 3_600 && shifts.iter().all(is_round)
+}
+
+/// Which columns say when.
+pub(in crate::layout) fn when(table: &Candidate<'_>, found: &Found) -> Option<TimeColumns> {
+    let Found {
+        mut dates,
+        times,
+        mut both,
+        hour,
+    } = found.clone();
+    let is_stated = |set: &Stamps| set.iter().any(|(column, _)| table.role(*column).is_some());
+    if let Some(hour) = hour
+        && !is_stated(&both)
+    {
+        let date = dates[0].0;
+        both.retain(|(column, _)| replaces_hours(table, *column, date, hour));
+        if both.is_empty() {
+            return Some(TimeColumns::Hour {
+                date,
+                hour,
+                names: IntervalLabel::End,
+            });
+        }
+    }
+    if is_stated(&times) && !dates.is_empty() && !is_stated(&both) {
+        both.clear();
+    }
+
     // The period of the whole download may be repeated in every row.
     let varies = |column: &usize| {
         table
