@@ -50,6 +50,8 @@ pub struct Layout {
     pub(crate) is_drafting: bool,
     /// Whether a draft has made up a unit, so that any number may be a power.
     pub(crate) has_open_unit: bool,
+    /// Whether a draft has made up the time zone.
+    pub(crate) has_open_zone: bool,
     pub(crate) tables: Vec<SavedTable>,
     /// Assumptions that no option expresses, and that the user has seen.
     pub(crate) accepted: BTreeSet<String>,
@@ -189,6 +191,10 @@ impl Layout {
                 )));
             }
         }
+        let counters = CounterOptions {
+            accepted: accepted.clone(),
+            ..toml::from_str(text)?
+        };
         Ok(Self {
             options: rest.try_into()?,
             tables,
@@ -198,7 +204,7 @@ impl Layout {
             no_guess: further.no_guess,
             time_format: further.time_format,
             hold: further.hold,
-            counters: toml::from_str(text)?,
+            counters,
             heading_offset: further.heading_offset,
             inverted: further.inverted,
             ..Self::default()

@@ -16,7 +16,8 @@ use crate::output::report::Report;
 use crate::output::rounding::Rounding;
 
 /// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have been.
-const LONGEST_MEASURED: i64 = 3_600;
+/// That is an hour, and the tenth by which a logger may be late.
+const LONGEST_MEASURED: i64 = 3_600 + 360;
 
 /// Takes amounts in any order, adds up what falls into an epoch, and rounds once. An amount that comes again unchanged
 /// counts once.
@@ -345,11 +346,14 @@ impl<'a> Collector<'a> {
                 series.totals.drawn,
                 series.totals.fed_in,
             ) {
-                (Some(Flow::FedIn), ..) | (_, false, true) => Way::FedIn,
+                (Some(Flow::FedIn), ..) => Way::FedIn,
+                (_, false, true) => Way::Negative,
                 (Some(Flow::Drawn), ..) | (None, true, _) => Way::Drawn,
                 (None, false, false) => Way::Idle,
             };
-            report.covered.add(&series.value.meter, way, &series.seen);
+            report
+                .covered
+                .add(&series.value.meter, &series.value.label, way, &series.seen);
             meters.insert(series.value.meter);
             let Totals {
                 exact,

@@ -7,9 +7,9 @@ use crate::base::timestamp::{IntervalLabel, Moment};
 use crate::counters::seams::Side;
 use crate::counters::{Count, CountAt};
 use crate::layout::Layout;
-use crate::output::advances::{Advance, Counts};
+use crate::output::advances::{Advance, Counts, usual_step};
 use crate::table::booking::Amount;
-use crate::table::stamp::{Stamp, calendar_day, length};
+use crate::table::stamp::{Stamp, calendar_day};
 
 /// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before a seam.
 const SMALLEST_PART: usize = 2_048;
@@ -64,10 +64,7 @@ impl Register {
             }
             Stamp::One(moment, _) => self.seconds(moment, clock, descending)?,
             Stamp::From(start) => start + layout.step,
-            Stamp::Between(from, until) => {
-                let start = self.seconds(from, clock, descending)?;
-                start + length(start, from, until, layout)?
-            }
+            Stamp::Between(from, until) => self.span(from, until, layout)?.1,
         })
     }
 
@@ -108,7 +105,7 @@ impl Register {
         let counts = Counts::new(&id, &in_order, &out.layout.counter_options, out.report);
         let mut explained = counts.explain(run.least_watts);
         let Some(cut) = explained.postpone(side, &times) else {
-            // They are all false.
+            // They are all false, or repeats of a frozen logger.
             return run.counts.retain(|count| !times.contains(&count.at));
         };
         run.least_watts = explained.max_watts;
@@ -126,12 +123,18 @@ impl Register {
         if out.layout.descending {
             advances.reverse();
         }
+
+        // If a logger reads several meters in turn, the table's step is only the seconds from one meter to the next.
+        let step = match out.layout.step {
+            ..60 => usual_step(advances.iter().map(|advance| advance.seconds)),
+            step => step,
+        };
         let lower_row = usize::from(!out.layout.descending);
         for advance in advances {
             let amount = Amount {
                 span: advance.span,
                 energy: advance.energy,
-                estimated: advance.estimated[lower_row] || advance.seconds > out.layout.step,
+                estimated: advance.estimated[lower_row] || advance.spans_gap(step),
                 line: advance.places[lower_row].into(),
                 spans_next_row: false,
             };
@@ -143,6 +146,22 @@ impl Register {
 #[cfg(test)]
 mod tests {
     use crate::saved::Layout;
+
+    #[test]
+    fn a_catch_up_counts_once_if_a_part_ends_just_after_it() {
+        let row = |at: i64| {
+            let shown = if (1_000..2_900).contains(&at) { 1_000 } else { at };
+            format!("{};{}\n", 1_780_272_000 + 900 * at, 8_000_000 + 70 * shown)
+        };
+        let text = format!("Time;Import (Wh)\n{}", String::from_iter((0..=3_100).map(row)));
+        let layout = Layout::from_toml("counter = true\nmax_kw = 15").expect("a layout");
+
+        let mut values = Vec::new();
+        layout
+            .read("a.csv", text.as_bytes(), &mut |value| values.push(value.drawn))
+            .expect("a table");
+        assert!(values == [70; 3_100]);
+    }
 
     /// Unit tests have small parts.
     #[test]
