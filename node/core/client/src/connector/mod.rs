@@ -1,8 +1,8 @@
 //! Opens connections to a node's API, with TLS for `https://` addresses.
 
-use std::collections::BTreeMap;
+mod trust_store;
+
 use std::io;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -11,64 +11,19 @@ use futures::future::BoxFuture;
 use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
-use parking_lot::Mutex;
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{CertificateError, ClientConfig, RootCertStore};
+use rustls::pki_types::ServerName;
+use rustls::{CertificateError, ClientConfig};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+pub use self::trust_store::{trust, trust_ca_file};
 use crate::address::split_scheme;
-use crate::https::certificates;
-use crate::verifier::client_config;
 
 /// The timeout for opening a connection, and separately for its TLS handshake.
 pub(crate) const CONNECT: Duration = Duration::from_secs(5);
-
-/// Certificates by the file that they come from.
-type Trusted = BTreeMap<PathBuf, Vec<CertificateDer<'static>>>;
-
-/// The certificates that this process trusts besides the system's, and the TLS configuration, which is built on first use.
-static TRUST: Mutex<(Trusted, Option<Arc<ClientConfig>>)> = Mutex::new((BTreeMap::new(), None));
-
-/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's. They replace those of an
-/// earlier call with the same path. A certificate that is not a CA's vouches only for itself.
-///
-/// # Errors
-/// The file can't be read, or holds no valid certificate.
-pub fn trust_ca_file(path: &Path) -> Result<(), String> {
-    trust(path, certificates(path)?)
-}
-
-/// Like [`trust_ca_file`], for certificates that were read from a file of another format.
-///
-/// # Errors
-/// A certificate is invalid.
-pub fn trust(path: &Path, certificates: Vec<CertificateDer<'static>>) -> Result<(), String> {
-    for certificate in &certificates {
-        let added = RootCertStore::empty().add(certificate.clone());
-        added.map_err(|error| format!("{}: {error}", path.display()))?;
-    }
-    let (trusted, config) = &mut *TRUST.lock();
-    if trusted.get(path) != Some(&certificates) {
-        trusted.insert(path.to_owned(), certificates);
-        *config = None;
-    }
-    Ok(())
-}
-
-fn config() -> io::Result<Arc<ClientConfig>> {
-    let (named, config) = &mut *TRUST.lock();
-    if let Some(config) = config {
-        return Ok(Arc::clone(config));
-    }
-    let mut trusted = rustls_native_certs::load_native_certs().certs;
-    trusted.extend(named.values().flatten().cloned());
-    let made = client_config(trusted).map_err(io::Error::other)?;
-    Ok(Arc::clone(config.insert(Arc::new(made))))
-}
 
 /// Connects to `host:port` or `https://host:port`.
 ///
@@ -85,12 +40,40 @@ pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
     })
 }
 
+/// Starts TLS. A refused certificate may have been renewed, so this reconnects once if the trusted files have changed.
 async fn secure(stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
+    let address = stream.peer_addr()?;
+    let config = trust_store::config()?;
+    let refusal = match handshake(stream, host, Arc::clone(&config)).await {
+        Err(error) if is_refused_certificate(&error) => error,
+        outcome => return outcome.map_err(explain),
+    };
+
+    tokio::task::spawn_blocking(trust_store::reload).await?;
+    let reloaded = trust_store::config()?;
+    if Arc::ptr_eq(&config, &reloaded) {
+        return Err(explain(refusal));
+    }
+
+    let stream = timeout(CONNECT, TcpStream::connect(address)).await??;
+    stream.set_nodelay(true)?;
+    handshake(stream, host, reloaded).await.map_err(explain)
+}
+
+async fn handshake(
+    stream: TcpStream,
+    host: &str,
+    config: Arc<ClientConfig>,
+) -> io::Result<TlsStream<TcpStream>> {
     let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
     let name = name.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-    let handshake = timeout(CONNECT, TlsConnector::from(config()?).connect(name, stream)).await;
-    let silent = |_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake timed out");
-    handshake.map_err(silent)?.map_err(explain)
+    let handshake = timeout(CONNECT, TlsConnector::from(config).connect(name, stream)).await;
+    handshake.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake timed out"))?
+}
+
+fn is_refused_certificate(error: &io::Error) -> bool {
+    let cause = error.get_ref().and_then(|inner| inner.downcast_ref());
+    matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
 }
 
 /// Adds a hint to the errors that common misconfigurations cause.
