@@ -18,7 +18,7 @@ use crate::common::parties::{NAMES, Parties, Party};
 const CARDS: [&str; 3] = ["../coop.card", "../factory.card", "../grid.card"];
 
 /// A party with a card for free ports, in the file `../NAME.card`.
-fn with_card(dir: &Path, name: &str, id: u64) -> Party {
+pub(super) fn with_card(dir: &Path, name: &str, id: u64) -> Party {
     let party = Party::new(dir.join(name), id);
     make_card(&party, name, &[]);
     party
@@ -43,10 +43,10 @@ fn make_card(party: &Party, name: &str, flags: &[&str]) {
 }
 
 /// A `gridseal node`, which ends when this is dropped.
-struct Running(Child);
+pub(super) struct Running(Child);
 
 impl Running {
-    fn start(party: &Party, flags: &[&str]) -> Running {
+    pub(super) fn start(party: &Party, flags: &[&str]) -> Running {
         let log = fs::File::create(party.dir.join("node.log")).expect("a log");
         let mut command = crate::common::program();
         command.arg("node").args(flags).current_dir(&party.dir);
@@ -68,7 +68,7 @@ impl Drop for Running {
 }
 
 #[track_caller]
-fn refused(party: &Party, arguments: &[&str], code: i32, expected: &str) {
+pub(super) fn refused(party: &Party, arguments: &[&str], code: i32, expected: &str) {
     let files = || {
         ["cluster.toml", "certificates.pem", "data/genesis.json"]
             .map(|name| fs::read(party.dir.join(name)).ok())

@@ -5,10 +5,12 @@ mod clients;
 mod community_page;
 mod consent;
 mod founding;
+mod host_files;
 mod hosts;
 mod late_signatures;
 mod market;
 mod reads;
+mod renewal;
 mod sites;
 
 use ed25519_dalek::SigningKey;

@@ -5,7 +5,10 @@ mod certified;
 mod copies;
 mod data_directory;
 mod generations;
+#[cfg(target_os = "linux")]
+mod interruptions;
 mod lost_disks;
+mod requests;
 mod rolling_backup;
 
 use std::io::{BufRead as _, BufReader, Write as _};

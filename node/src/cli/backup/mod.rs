@@ -1,10 +1,11 @@
 //! `gridseal backup`: a consistent copy of a node's data, without stopping the node.
 
 mod acknowledged;
+mod host_files;
 mod staging;
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,6 +20,7 @@ use raft::offline::{self, Image};
 use serde_json::json;
 
 use self::acknowledged::Acknowledged;
+use self::host_files::HostFiles;
 use self::staging::Staging;
 use super::support::disk_source::Manifest;
 use super::support::local_nodes::{self, at};
@@ -40,7 +42,7 @@ const PAUSE: Duration = Duration::from_millis(150);
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node can keep running.
 ///
 /// The backup has everything that the cluster had acknowledged when the command began; if that can't be confirmed, the command
-/// fails. It includes the cluster file, but no secret keys: keep copies of admin.key, gateway.key, peers.key and each node.key somewhere safe.
+/// fails. It includes the cluster file and its public certificates, but no secret keys: keep safe copies of the files that it lists.
 /// `gridseal recover --from DIR` restores it.
 #[derive(Debug, Args)]
 pub(super) struct Backup {
@@ -83,6 +85,7 @@ impl Backup {
             (None, Some(_)) => Vec::new(),
         };
         let cluster_text = cluster_text((&cluster, file.as_deref()), &genesis, &voters, goal.is_some())?;
+        let host_files = HostFiles::find(&self.place.data, file.as_deref())?;
 
         let staging = Staging::create(&self.to)?;
         let image = copy(&disk, &staging.path, goal).await?;
@@ -106,23 +109,43 @@ impl Backup {
             last_index: image.last().map(|(_, index)| index),
             may_be_stale,
             created: SystemClock.now().get(),
+            private_files: Vec::from_iter(host_files.private.iter().map(|path| path.display().to_string())),
         };
-        self.finish(staging, &manifest, cluster_text)
+        self.finish(staging, &manifest, cluster_text, &host_files)
             .map_err(at(&self.to))?;
         if self.json {
             return client::print(&manifest, false);
         }
+        self.report(&manifest, &host_files);
+        Ok(())
+    }
+
+    fn report(&self, manifest: &Manifest, host_files: &HostFiles) {
         let to = self.to.display().to_string();
+        outln!(
+            "Backup of node {}, up to log entry {}, is in {to}.",
+            manifest.node,
+            manifest.index
+        );
+        for file in &host_files.certificates {
+            outln!(
+                "The certificates of {} are in {}.",
+                file.original.display(),
+                self.to.join(&file.name).display()
+            );
+        }
+
+        outln!(
+            "It has no secret keys. To restore it you also need these files, so keep safe copies apart from it:"
+        );
+        for path in &host_files.private {
+            let note = if path.exists() { "" } else { " (not found here)" };
+            outln!("  {}{note}", path.display());
+        }
+
         let options = cluster_file::options(&self.place);
         let restore = as_called(&format!("gridseal recover --from {}{options}", quoted(&to)));
-        outln!(
-            "Backup of node {node}, up to log entry {}, is in {to}.\n\
-             It has no secret keys; to restore it you also need admin.key and the other key files of {}.\n\
-             To restore it: {restore}",
-            manifest.index,
-            self.place.data.display(),
-        );
-        Ok(())
+        outln!("To restore it: {restore}");
     }
 
     /// Fails with this reason, or only warns if a stale backup was asked for.
@@ -181,28 +204,23 @@ impl Backup {
         })
     }
 
-    /// Adds the genesis, the cluster file and the manifest, and moves the backup to its target.
+    /// Adds the genesis, the cluster file, the certificates and the manifest, and moves the backup to its target.
     fn finish(
         &self,
         staging: Staging<'_>,
         manifest: &Manifest,
         cluster_text: Option<Vec<u8>>,
+        host_files: &HostFiles,
     ) -> io::Result<()> {
-        let (genesis, manifest_path) = (
-            identity::genesis_path(&staging.path),
-            identity::backup_manifest_path(&staging.path),
-        );
-        fs::copy(identity::genesis_path(&self.place.data), &genesis)?;
-        fs::write(&manifest_path, format!("{:#}\n", json!(manifest)))?;
-        for path in [&genesis, &manifest_path] {
-            File::open(path)?.sync_all()?;
-        }
+        let genesis = fs::read(identity::genesis_path(&self.place.data))?;
+        staging.add(&identity::genesis_path(&staging.path), &genesis)?;
         if let Some(text) = cluster_text {
-            let path = disk_source::cluster_file_path(&staging.path);
-            fs::write(&path, text)?;
-            File::open(path)?.sync_all()?;
+            staging.add(&disk_source::cluster_file_path(&staging.path), &text)?;
         }
-        staging.publish()
+        for file in &host_files.certificates {
+            staging.add(&staging.path.join(&file.name), file.text.as_bytes())?;
+        }
+        staging.publish(&format!("{:#}\n", json!(manifest)))
     }
 }
 

@@ -14,7 +14,7 @@ use crate::cli::support::{cards, cluster_file};
 use server::base::config::{Cluster, Tls};
 use server::base::seams::{Clock as _, SystemClock};
 use server::keys::identity::card::{Card, Founders, SignedCard};
-use server::keys::identity::host_certificate::HostCertificate;
+use server::keys::identity::host_certificate::{HostCertificate, https_files};
 use server::keys::identity::{self, os_entropy};
 use server::{errln, outln};
 
@@ -151,7 +151,14 @@ impl MakeCard {
     ) -> Result<String, Failure> {
         // The fingerprint covers a card's time, so a repeated command must print the card that the others may already have.
         let earlier = cards::read(&cards::own_card_path(&self.data)).ok();
-        let earlier = earlier.filter(|earlier| earlier.certificate.as_ref() == certificate);
+        // Any other card gets a new time, by which its recipients tell which one is newer.
+        let earlier = earlier.filter(|earlier| {
+            let card = &earlier.card;
+            earlier.certificate.as_ref() == certificate
+                && card.api == api
+                && card.peer == peer
+                && [card.node_key, card.admin_key] == keys.map(identity::public)
+        });
         Card::issue_with_certificate(
             &self.name,
             (api, peer),
@@ -202,6 +209,10 @@ impl MakeCard {
         if (&own.api, &own.peer) != (&signed.card.api, &signed.card.peer) {
             steps += "\nThe node's addresses have changed, so restart it. A majority of the admins, which may include you, must run that command.";
         }
+        steps += &format!(
+            "\nYour customers need the card too. {} is new, so replace your safe copy of it, and take a new backup.",
+            https_files(&self.data).key.display()
+        );
         Ok((files, steps))
     }
 }

@@ -96,18 +96,34 @@ impl MakeGenesis {
             true => MemberFiles::read(&file)?,
             false => MemberFiles::new(&file, text),
         };
+        let mut listening = None;
         for (id, card) in founders.iter() {
             let Some(signed) = signed.iter().find(|signed| signed.card == *card) else {
                 continue;
             };
             cards::warn_of_addresses(signed, &cluster.nodes);
-            if !founded && own.as_ref().is_some_and(|(own, _)| *own == id) {
-                cards::check_own_certificate(data, signed)?;
+            if own.as_ref().is_some_and(|(own, _)| *own == id) {
+                if !founded {
+                    cards::check_own_certificate(data, signed)?;
+                }
+                listening = files.bind_own_node(id, signed)?;
             }
+            if cards::has_expired(signed) {
+                warn_of_certificate(card, id, "has expired");
+            }
+
             // Since the founding, certificates may have been renewed.
-            if signed.certificate.is_some() && !(founded && file.exists()) {
-                files.put(id, signed, "")?;
+            if signed.certificate.is_none() || (founded && file.exists()) {
+                continue;
             }
+            if files.has_newer_card(id, signed)? {
+                if file.exists() {
+                    errln!("Your files have a newer card of {:?}, and keep it.", card.name);
+                    continue;
+                }
+                warn_of_certificate(card, id, "replaces a newer one");
+            }
+            files.put(id, signed, "")?;
         }
 
         if let Some((id, path)) = &own {
@@ -126,9 +142,20 @@ impl MakeGenesis {
                 );
             }
         }
+        if let Some(notice) = listening {
+            errln!("{notice}");
+        }
         report(&founders, &genesis, own.map(|(id, _)| id));
         Ok(())
     }
+}
+
+fn warn_of_certificate(card: &Card, id: NodeId, problem: &str) {
+    errln!(
+        "warning: the certificate in the card of {:?} {problem}. To reach its node, get that party's renewed card, and run: {} CARD --id {id}",
+        card.name,
+        as_called("gridseal member add")
+    );
 }
 
 /// This party's node and its key file. `None` for somebody without a node, such as a customer who only wants the genesis.

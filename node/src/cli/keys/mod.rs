@@ -47,7 +47,7 @@ enum Action {
     /// Found or join a cluster with other parties, step 1: create your secret keys, and print your public card.
     Card(card::MakeCard),
     /// Step 2: make genesis.json, cluster.toml and certificates.pem from all parties' cards, and print the fingerprint to compare. Every party gets the
-    /// same files.
+    /// same genesis.
     Genesis(founding::MakeGenesis),
     /// Show the public keys in the genesis; --jwks prints the founders' as a JWK set. For the current voters, use `keys voters`.
     Show(Show),

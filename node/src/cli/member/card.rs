@@ -1,47 +1,123 @@
 //! `gridseal member add CARD`: signs a node's registration and promotion, and enters the node in this party's files.
+//!
+//! If no leader answers, perhaps because all certificates are new, a known node's card still updates the files.
 
 use std::path::Path;
+use std::time::Duration;
 
 use gridseal_client::{ApiResponse, Client};
-use ledger::{Action, NodeId};
+use ledger::{Action, Genesis, NodeId};
 use serde_json::json;
 
-use crate::cli::Failure;
+use super::PATIENCE;
 use crate::cli::support::admin::{self, AdminOptions};
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::program_name::as_called;
 use crate::cli::support::{cards, client, leader};
+use crate::cli::{Failure, text};
 use protocol::request::cluster;
 use protocol::response::books::write::Pending;
+use protocol::response::node::status::Status;
 use server::backend::ChangeRefusal;
-use server::base::seams::{Clock as _, SystemClock};
+use server::keys::identity::card::{Card, SignedCard};
 use server::keys::identity::{self, key_x};
 use server::{errln, outln};
 
+/// How long to wait for a leader if the card can be accepted without one. It allows for an election.
+const KNOWN_CARD_PATIENCE: Duration = Duration::from_secs(15);
+
+/// A card that is to be added as node `id`.
+struct Addition<'a> {
+    options: &'a AdminOptions,
+    path: &'a Path,
+    id: NodeId,
+    allow_older: bool,
+    signed: SignedCard,
+    genesis: Genesis,
+}
+
 pub(super) async fn add(
-    client: &Client,
     options: &AdminOptions,
     path: &Path,
     id: NodeId,
+    allow_older: bool,
 ) -> Result<(), Failure> {
-    let (signed, data, file) = (cards::read(path)?, options.data(), options.cluster_file());
-    let (card, genesis) = (&signed.card, identity::load_genesis(&data)?);
+    let nodes = options.nodes()?;
+    let signed = cards::read(path)?;
+    let genesis = identity::load_genesis(&options.data())?;
     if !genesis.is_joint() {
         return Err(at(path)(
             "cards are for jointly founded clusters; in this one, give --peer and --key instead",
         ));
     }
-    if signed
-        .certificate
-        .as_ref()
-        .is_some_and(|certificate| certificate.expires() < SystemClock.now())
-    {
+    if cards::has_expired(&signed) {
         return Err(at(path)(
             "its certificate has expired; its party repeats `gridseal keys card` with --renew",
         ));
     }
-    let status = leader::wait(client).await?.status;
+
+    let files = MemberFiles::read(&options.cluster_file())?;
+    let is_known =
+        files.cluster()?.node(id).is_some() && files.has_accepted_keys(id, &signed.card, &genesis)?;
+    let patience = if is_known { KNOWN_CARD_PATIENCE } else { PATIENCE };
+    let addition = Addition {
+        options,
+        path,
+        id,
+        allow_older,
+        signed,
+        genesis,
+    };
+    match ask_leader(nodes, patience).await {
+        Ok((client, status)) => add_with_cluster(&addition, &client, &status).await,
+        Err(why) if is_known => add_to_files_only(&addition, &why),
+        Err(why) => Err(Failure::Unavailable(format!(
+            "{why}.\nNothing was changed: only the cluster can confirm {}, because your files don't list node {id} with its node key and \
+             its admin key. Check --id. If the nodes have new certificates, first add another member's card. A customer can also \
+             get cluster.toml and certificates.pem from a member",
+            path.display()
+        ))),
+    }
+}
+
+async fn ask_leader(nodes: Vec<String>, patience: Duration) -> Result<(Client, Status), Failure> {
+    client::check_listening(&nodes).await?;
+    let client = Client::new(nodes, PATIENCE);
+    let view = leader::require_within(&client, patience).await?;
+    Ok((client, view.status))
+}
+
+fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failure> {
+    let Addition {
+        options, id, signed, ..
+    } = addition;
+    let mut files = MemberFiles::read(&options.cluster_file())?;
+    enter(addition, &mut files)?;
+    files.write()?;
+
+    // The message of a refused certificate advises this very command.
+    let cause = match why {
+        Failure::Usage(_) => "no node could be reached with the certificates that you had".to_owned(),
+        other => as_called(&other.to_string()),
+    };
+    errln!("No leader answered: {}.", text::printable(&cause));
+    errln!(
+        "Nothing was checked with the cluster or signed. The card has the keys that you last accepted for node {id}, so your files were \
+         updated. If that node has moved, a majority of the admins must repeat this command once there is a leader, or sign a recovery."
+    );
+    if options.json {
+        return client::print(
+            &json!({"node": id, "checked": false, "missing_admins": null}),
+            false,
+        );
+    }
+    print_entry(options, &signed.card, *id);
+    Ok(())
+}
+
+/// Refuses a card that contradicts the cluster's members.
+fn check_members(path: &Path, card: &Card, id: NodeId, status: &Status) -> Result<(), Failure> {
     let key = key_x(&card.node_key);
     let member = status.member(id);
     if let Some(same) = status
@@ -64,19 +140,59 @@ pub(super) async fn add(
             "node {id} was removed; give a new node an id that was never used"
         )));
     }
+    Ok(())
+}
 
-    let mut files = MemberFiles::read(&file)?;
+/// Puts the card into the files, which are not written yet.
+fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure> {
+    let Addition {
+        options,
+        path,
+        signed,
+        genesis,
+        ..
+    } = addition;
+    let id = addition.id;
+    let card = &signed.card;
+    if !addition.allow_older && files.has_newer_card(id, signed)? {
+        return Err(Failure::Refused(format!(
+            "{}: your files have a newer card of node {id}, so nothing was changed. Get its party's current card, or pass --allow-older if \
+             the node really uses this one",
+            path.display()
+        )));
+    }
+
     let listed = files.cluster()?;
     let others = || listed.nodes.iter().filter(|node| node.id != id);
     if let Some(other) = others().find(|node| node.api == card.api || node.peer == card.peer) {
-        return Err(at(&file)(format!(
+        return Err(at(&options.cluster_file())(format!(
             "node {0} has this card's address; to replace it, first run `gridseal member remove --id {0}`",
             other.id
         )));
     }
     let is_founder = genesis.nodes.iter().any(|(founder, _)| *founder == id);
-    files.put(id, &signed, if is_founder { "" } else { "genesis = false\n" })?;
-    cards::warn_of_addresses(&signed, others());
+    files.put(id, signed, if is_founder { "" } else { "genesis = false\n" })?;
+    cards::warn_of_addresses(signed, others());
+    Ok(())
+}
+
+async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Status) -> Result<(), Failure> {
+    let Addition {
+        options,
+        path,
+        signed,
+        genesis,
+        ..
+    } = addition;
+    let id = addition.id;
+    let card = &signed.card;
+    let data = options.data();
+    let member = status.member(id);
+    check_members(path, card, id, status)?;
+
+    let mut files = MemberFiles::read(&options.cluster_file())?;
+    let listed = files.cluster()?;
+    enter(addition, &mut files)?;
 
     // A founder's first address isn't in the log, and this party's file can't show that the others have the same one. So an admin
     // signs it even if only the certificate seems to be new.
@@ -114,15 +230,13 @@ pub(super) async fn add(
 
     let missing = missing_admins(&responses)?;
     if options.json {
-        return client::print(&json!({"node": id, "missing_admins": missing}), false);
+        return client::print(
+            &json!({"node": id, "checked": true, "missing_admins": missing}),
+            false,
+        );
     }
-    let fingerprint = cards::fingerprint(&genesis);
-    outln!(
-        "{} lists {:?} as node {id}. Its admin key is {}.",
-        file.display(),
-        card.name,
-        key_x(&card.admin_key)
-    );
+    let fingerprint = cards::fingerprint(genesis);
+    print_entry(options, card, id);
     let next = match missing {
         0 if responses.is_empty() => return Ok(()),
         0 if is_voter => format!("Node {id} is registered at {}.", card.peer),
@@ -137,6 +251,15 @@ pub(super) async fn add(
     };
     outln!("{}", as_called(&next));
     Ok(())
+}
+
+fn print_entry(options: &AdminOptions, card: &Card, id: NodeId) {
+    outln!(
+        "{} lists {:?} as node {id}. Its admin key is {}.",
+        options.cluster_file().display(),
+        card.name,
+        key_x(&card.admin_key)
+    );
 }
 
 /// Whether this host has the key of an admin in force. A party that has joined may not be one, or keep its key elsewhere.

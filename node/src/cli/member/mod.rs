@@ -76,7 +76,7 @@ pub(super) struct Member {
 #[derive(Debug, Subcommand)]
 enum Action {
     /// Add a node. With a card, this signs its registration and its promotion, and updates your cluster file and certificates; it also
-    /// takes a member's new card. With --peer and --key, the node becomes a learner, which replicates but doesn't vote.
+    /// takes a member's new card, even if no leader answers. With --peer and --key, the node becomes a learner, which replicates but doesn't vote.
     Add {
         /// The card of the node's party.
         #[arg(value_name = "CARD", required_unless_present_any = ["peer", "key"], conflicts_with_all = ["peer", "key"])]
@@ -90,6 +90,9 @@ enum Action {
         /// Its public key, as `gridseal keys new` prints it (x).
         #[arg(long, value_name = "X", allow_hyphen_values = true, requires = "peer")]
         key: Option<String>,
+        /// Accept the card even if your files have a newer one of that node.
+        #[arg(long, conflicts_with_all = ["peer", "key"])]
+        allow_older: bool,
     },
     /// Make a learner a voter once it has caught up.
     Promote {
@@ -156,6 +159,15 @@ impl Member {
     }
 
     pub(super) async fn run(self) -> Result<(), Failure> {
+        if let Action::Add {
+            id,
+            card: Some(path),
+            allow_older,
+            ..
+        } = &self.action
+        {
+            return card::add(&self.options, path, *id, *allow_older).await;
+        }
         let client = self.options.client(PATIENCE).await?;
         let mut shortened = None;
         let (id, action, done) = match self.action {
@@ -183,9 +195,6 @@ impl Member {
                 let action = ledger::Action::RegisterNode { node: id, key, peer };
                 (id, action, "has a new key; restart it")
             }
-            Action::Add {
-                id, card: Some(path), ..
-            } => return card::add(&client, &self.options, &path, id).await,
             Action::Add { id, peer, key, .. } => {
                 let key = parse_key_x(&key.unwrap_or_default())
                     .map_err(|error| Failure::Usage(format!("--key: {error}")))?;

@@ -8,6 +8,8 @@ use ed25519_dalek::SigningKey;
 use tokio::sync::watch;
 
 use crate::cli::Failure;
+use crate::cli::support::local_nodes::at;
+use crate::cli::support::member_files::{MemberFiles, all_addresses};
 use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use server::keys::https::HttpsIdentity;
 use server::keys::identity::host_certificate::https_files;
@@ -54,6 +56,11 @@ impl EncryptionFlags {
         let files =
             files.or_else(|| Some(https_files(data)).filter(|generated| is_https && generated.key.exists()));
         if let Some(member) = cluster.node(identity.node) {
+            if files.is_none() && file.is_some_and(|file| serves_certificate_of_card(member, file)) {
+                return Err(at(&https_files(data).key)(
+                    "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `gridseal keys card` with --renew",
+                ));
+            }
             let checked = check_scheme(member, files.is_some());
             checked.map_err(|why| Failure::Usage(format!("{}: {why}", cluster.source)))?;
         }
@@ -68,6 +75,14 @@ impl EncryptionFlags {
         };
         Ok((encryption, files))
     }
+}
+
+/// Whether the node listens where the commands for cards put it, so that no proxy serves its card's certificate for it.
+fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
+    let is_direct =
+        member.bind_api == split_scheme(&member.api).1 || member.bind_api == all_addresses(&member.api);
+    is_direct
+        && MemberFiles::read(cluster_file).is_ok_and(|files| files.stored_certificate(member.id).is_some())
 }
 
 /// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy may terminate TLS.

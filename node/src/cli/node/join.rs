@@ -111,8 +111,12 @@ impl Join {
         if let Some(ca) = &self.ca {
             files.trust(&String::from_utf8_lossy(&std::fs::read(ca).map_err(at(ca))?))?;
         }
+        let listening = files.bind_own_node(id, &own.1)?;
 
         files.write()?;
+        if let Some(notice) = listening {
+            errln!("{notice}");
+        }
         if !identity::genesis_path(data).exists() {
             identity::write_genesis(data, &genesis)?;
         }
@@ -293,6 +297,11 @@ fn files(
         false => MemberFiles::new(path, cluster_file_head(genesis.epoch_ms)),
     };
     for (id, signed) in members {
+        if path.exists() && files.has_newer_card(*id, signed)? {
+            return Err(at(path)(format!(
+                "has a newer card of node {id} than the one given; use its party's current card"
+            )));
+        }
         let founder = genesis.nodes.iter().find(|(founder, _)| founder == id);
         let mut options = String::new();
         if founder.is_none() {

@@ -6,6 +6,7 @@ mod fd_reserve;
 mod file_monitor;
 mod host_monitor;
 mod join;
+mod listen;
 mod log_filter;
 mod log_queue;
 mod resources;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use raft::{BoxFuture, FileDisk, TcpNetwork};
+use raft::{BoxFuture, FileDisk};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
@@ -149,6 +150,7 @@ impl Node {
             )));
         }
         let identity = Identity::load(&self.place.data, self.id, &cluster)?;
+        super::recover::check_finished(&self.place, &identity.genesis)?;
         for node in &cluster.nodes {
             for warning in cards::unspecified(&format!("node {}", node.id), &node.api, &node.peer) {
                 tracing::warn!("{warning}");
@@ -159,6 +161,9 @@ impl Node {
         let (encryption, https_files) =
             self.encryption
                 .load((&cluster, file.as_deref()), &self.place.data, &identity)?;
+        if let Some(own) = cluster.node(self.id) {
+            listen::warn_of_loopback(own).await;
+        }
         let falsify = match std::env::var(CORRUPT) {
             Ok(index) => Some(ByzantineConfig {
                 from: index
@@ -219,7 +224,7 @@ impl Node {
         };
         let mut seams = Seams {
             disk: Arc::new(FileDisk::new(directory.clone())),
-            network: Arc::new(TcpNetwork),
+            network: Arc::new(listen::DualStackNetwork),
             clock: Arc::new(SystemClock),
             entropy: Arc::new(SystemEntropy),
         };
@@ -238,7 +243,7 @@ impl Node {
                 suffered: suffered.clone(),
             });
             seams.network = Arc::new(CutNetwork {
-                inner: TcpNetwork,
+                inner: listen::DualStackNetwork,
                 suffered,
                 clients: clients.clone().unwrap_or_default(),
                 peers,

@@ -7,14 +7,33 @@ use std::path::{Path, PathBuf};
 use ledger::log::voters::Members;
 use ledger::{Genesis, NodeId};
 
-use crate::cli::Failure;
+use crate::cli::support::local_nodes::at;
 use crate::cli::support::program_name::quoted;
-use crate::cli::support::{disk_source, fixed_settings};
-use server::base::config::Cluster;
+use crate::cli::support::{cluster_file, disk_source, fixed_settings};
+use crate::cli::{ClusterPaths, Failure};
+use server::base::config::{Cluster, Tls};
 use server::keys::identity;
 
 const NO_FILE: &str = "The backup has no cluster file, so the built-in one is used. If the nodes had other addresses than those \
     below, name their file with --cluster.";
+
+/// Fails if the cluster file was copied out of a backup without the certificates that it names.
+pub(super) fn has_certificates(place: &ClusterPaths, from: &Path) -> Result<(), Failure> {
+    let bundle_of = |file: PathBuf| Tls::read(&file).ok()?.ca;
+    let file = cluster_file::path_of(place).unwrap_or_else(|| cluster_file::HERE.into());
+    if let Some(needed) = bundle_of(file)
+        && let Some(saved) = saved_file(from).and_then(bundle_of)
+        && !needed.exists()
+        && saved.exists()
+    {
+        return Err(at(&needed)(format!(
+            "no such file, but the cluster file names it as tls.ca. Run `cp {} {}`, and repeat this command",
+            quoted(&saved.display().to_string()),
+            quoted(&needed.display().to_string())
+        )));
+    }
+    Ok(())
+}
 
 /// The checks that need no ledger. Returns a warning for the plan.
 pub(super) fn against_files(

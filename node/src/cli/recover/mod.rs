@@ -6,33 +6,33 @@
 mod cluster_check;
 mod members;
 mod plan;
+mod repeat;
 mod request;
+mod swap;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
 use ed25519_dalek::SigningKey;
-use ledger::log::generation::{Lineage, Member};
+use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
-use raft::{Disk as _, DiskLock, FileDisk};
+use raft::FileDisk;
 
 use self::members::{KeyOrigin, PlannedVoter};
+use self::repeat::Interrupted;
+pub(super) use self::repeat::check_finished;
 use self::request::Request;
+use self::swap::Swap;
 use super::support::local_nodes::{self, at};
 use super::support::program_name::as_called;
-use super::support::{cluster_file, disk_source as source};
+use super::support::{cluster_file, disk_source as source, member_files};
 use super::{ClusterPaths, Failure};
 use server::cluster::recovery::Source;
 use server::keys::identity::{self, os_entropy};
 use server::{errln, outln};
-
-/// The prefixes of a disk's subdirectories for the data of an earlier generation, and for the new data until it is complete.
-const OLD: &str = "before-";
-const DRAFT: &str = "partial-";
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///
@@ -40,10 +40,13 @@ const DRAFT: &str = "partial-";
 /// anything. It then writes the ledger for one node, and generation.json, which the other machines need a copy of. Nodes with data
 /// of an earlier generation can't rejoin. Everything certified before the cut still verifies.
 ///
-/// The cluster file decides which nodes stay, and at which addresses. On a new machine, first copy cluster.toml out of the backup.
+/// The cluster file decides which nodes stay, and at which addresses. On a new machine, first copy cluster.toml and any
+/// certificates out of the backup.
 ///
 /// In a jointly founded cluster it writes recovery.json instead. Other admins add their signatures with --sign, and once a majority
-/// has signed, the first command is run again with --signed.
+/// has signed, the first command is run again with --signed. A request works only once.
+///
+/// If the command is interrupted, repeat it.
 ///
 /// As long as a majority of the nodes has its data, you don't need this: replace the lost node with `gridseal member`.
 #[derive(Debug, Args)]
@@ -77,6 +80,7 @@ impl Recover {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let data = &self.place.data;
         let from = self.from.as_deref().unwrap_or(data);
+        cluster_check::has_certificates(&self.place, from)?;
         let (cluster, _) = cluster_file::of(&self.place)?;
         let genesis_file = [data, from]
             .map(identity::genesis_path)
@@ -86,27 +90,8 @@ impl Recover {
             at(data)("has no genesis.json; name the data directory with --data, or a backup with --from")
         })?;
         let genesis = identity::read_genesis(&genesis_file)?;
-        let admin = self.admin_key()?;
         if let Some(path) = &self.sign {
-            let mut request = Request::read(path, &genesis)?;
-            let key = identity::public(&admin);
-            if key == request.recovery.admin {
-                return Err(at(path)("this is your own request; send it to another admin"));
-            }
-            if !genesis.admins.contains(&key) {
-                errln!(
-                    "Your admin.key is not in the genesis. Its signature counts only if it was made an admin later."
-                );
-            }
-            outln!("{}", request.describe());
-            self.confirm("Sign this recovery?")?;
-            request.sign(&admin);
-            request.write(path)?;
-            outln!(
-                "Signed. Pass {} on to the next admin, or back to the one who asked.",
-                path.display()
-            );
-            return Ok(());
+            return self.add_signature(path, &genesis);
         }
         let signed = self
             .signed
@@ -114,6 +99,16 @@ impl Recover {
             .map(|path| Request::read(path, &genesis))
             .transpose()?;
 
+        if let Some(interrupted) = Interrupted::find(data, &genesis) {
+            return self.resume(&interrupted, signed.as_ref(), &genesis).await;
+        }
+        if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
+            && repeat::is_recorded(data, &genesis, &request.recovery)
+        {
+            return Err(repeat::used_request(file));
+        }
+
+        let admin = self.admin_key()?;
         let other_nodes = cluster_check::against_files(&cluster, from, &genesis)?;
         let running = local_nodes::running(&cluster, &genesis).await?;
         // Test readiness, because a node that has just started names its last leader even without a majority.
@@ -124,13 +119,20 @@ impl Recover {
             )));
         }
         let disks = local_nodes::disks(data);
-        let _locks = lock(&disks).await?;
+        let mut locks = swap::lock_all(&disks).await?;
+        // Another recovery may have held the locks until a moment ago.
+        check_finished(&self.place, &genesis)?;
         let (path, image) = source::open(from, &genesis).await?;
         let (survivor, last) = (image.owner().node, image.last());
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         let source = Source::load_knowing(image, &genesis, current.clone())
             .await
             .map_err(at(&path))?;
+        if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
+            && repeat::has_been_run(data, &genesis, source.ledger().lineage(), &request.recovery).await?
+        {
+            return Err(repeat::used_request(file));
+        }
         let access = source.ledger().access();
         if !access.admins().contains(&identity::public(&admin)) {
             let message = format!(
@@ -177,10 +179,14 @@ impl Recover {
         else {
             return Ok(());
         };
-        let suffix = &recovery.salt.to_string()[..8];
-        let target = identity::node_dir(data, first).join("disk");
-        let draft = target.join(format!("{DRAFT}{suffix}"));
-        identity::create_private_dir(&draft).map_err(at(&draft))?;
+
+        let swap = Swap::new(data, first, &recovery);
+        if !disks.contains_key(&first) {
+            identity::create_private_dir(&swap.disk()).map_err(at(data))?;
+            locks.push(swap::lock(first, &swap.disk()).await?);
+        }
+        let draft = swap.draft();
+        swap.create_draft().map_err(at(&draft))?;
         let recovered = source
             .carry_out(&recovery, cosignatures, (first, Arc::new(FileDisk::new(&draft))))
             .await;
@@ -188,24 +194,75 @@ impl Recover {
             .map_err(at(&path))
             .inspect_err(|_| drop(fs::remove_dir_all(&draft)))?;
 
-        // Write generation.json first: from then on no node starts from old data, even if the moves below are interrupted.
         if !identity::genesis_path(data).exists() {
-            fs::copy(&genesis_file, identity::genesis_path(data)).map_err(at(data))?;
+            let text = fs::read_to_string(&genesis_file).map_err(at(&genesis_file))?;
+            member_files::replace(&identity::genesis_path(data), &text).map_err(at(data))?;
         }
-        identity::write_generation(data, lineage.clone(), recovery)?;
-        let old = format!("{OLD}{suffix}");
-        for disk in disks.values() {
-            move_contents(disk, &disk.join(&old)).map_err(at(disk))?;
+        identity::write_generation(data, lineage.clone(), recovery.clone())?;
+        swap.finish().await?;
+        self.report(&genesis, &lineage, &recovery, &swap);
+        Ok(())
+    }
+
+    /// Finishes an interrupted recovery. It needs no key, because its admins have signed it already.
+    async fn resume(
+        &self,
+        interrupted: &Interrupted,
+        signed: Option<&Request>,
+        genesis: &Genesis,
+    ) -> Result<(), Failure> {
+        let Interrupted {
+            recovery,
+            lineage,
+            swap,
+        } = interrupted;
+        let data = &self.place.data;
+        let _locks = swap::lock_all(&local_nodes::disks(data)).await?;
+        if !interrupted.is_asked_for(self, signed, genesis).await {
+            return Err(at(data)(format!(
+                "an earlier recovery was interrupted, and these options don't match it; nothing was changed. First finish it with \
+                 `gridseal recover{}`",
+                cluster_file::options(&self.place)
+            )));
         }
-        move_contents(&draft, &target)
-            .and_then(|()| fs::remove_dir(&draft))
-            .map_err(at(&draft))?;
-        self.report(
-            &genesis,
-            &lineage,
-            first,
-            &members,
-            (!disks.is_empty()).then_some(&old),
+
+        outln!(
+            "The recovery that begins generation {} was interrupted. It keeps the log up to entry {}. Its voters:",
+            lineage.number(),
+            recovery.cut
+        );
+        for member in &recovery.members {
+            outln!("  node {} at {}", member.node, member.peer);
+        }
+        self.confirm("Finish it?")?;
+        swap.finish().await?;
+        self.report(genesis, lineage, recovery, swap);
+        Ok(())
+    }
+
+    fn add_signature(&self, path: &Path, genesis: &Genesis) -> Result<(), Failure> {
+        let admin = self.admin_key()?;
+        let key = identity::public(&admin);
+        let mut request = Request::read(path, genesis)?;
+        if key == request.recovery.admin {
+            return Err(at(path)("this is your own request; send it to another admin"));
+        }
+        if repeat::is_recorded(&self.place.data, genesis, &request.recovery) {
+            return Err(repeat::used_request(path));
+        }
+        if !genesis.admins.contains(&key) {
+            errln!(
+                "Your admin.key is not in the genesis. Its signature counts only if it was made an admin later."
+            );
+        }
+
+        outln!("{}", request.describe());
+        self.confirm("Sign this recovery?")?;
+        request.sign(&admin);
+        request.write(path)?;
+        outln!(
+            "Signed. Pass {} on to the next admin, or back to the one who asked.",
+            path.display()
         );
         Ok(())
     }
@@ -283,27 +340,26 @@ impl Recover {
         }
     }
 
-    fn report(
-        &self,
-        genesis: &Genesis,
-        lineage: &Lineage,
-        first: NodeId,
-        members: &[PlannedVoter],
-        old: Option<&String>,
-    ) {
+    fn report(&self, genesis: &Genesis, lineage: &Lineage, recovery: &Recovery, swap: &Swap) {
         let data = &self.place.data;
+        let first = swap.node;
         let mut lines = vec![format!(
             "\nGeneration {} ({}) has begun. Node {first} has the ledger; the others get it from there.",
             lineage.number(),
             lineage.id()
         )];
-        lines.extend(old.map(|old| {
-            format!(
-                "The old data is kept in {}/node-*/disk/{old}; delete it when you no longer need it.",
-                data.display()
-            )
-        }));
-        if members.iter().any(|member| !member.origin.is_here()) {
+        if swap.has_kept_old_data() {
+            lines.push(format!(
+                "The old data is kept in {}/node-*/disk/{}; delete it when you no longer need it.",
+                data.display(),
+                swap.old_name()
+            ));
+        }
+        let is_here = |member: &Member| {
+            let key = identity::read_key(&identity::node_key_path(data, member.node));
+            key.is_ok_and(|key| identity::public(&key) == member.key)
+        };
+        if !recovery.members.iter().all(is_here) {
             lines.push(format!(
                 "Copy {} into the data directory of each other machine, and move that node's old `disk` directory away.",
                 identity::generation_path(data).display()
@@ -345,37 +401,4 @@ fn needed_keys(source: &Source) -> String {
             keys.join(", ")
         ),
     }
-}
-
-/// Keeps the nodes of this data directory from running until the locks are dropped.
-async fn lock(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failure> {
-    let mut locks = Vec::new();
-    for (node, disk) in disks {
-        locks.push(
-            FileDisk::new(disk)
-                .lock()
-                .await
-                .map_err(|error| match error.kind() {
-                    io::ErrorKind::WouldBlock => {
-                        at(disk)(format!("node {node} is running; stop all nodes first"))
-                    }
-                    _ => Failure::Usage(error.to_string()),
-                })?,
-        );
-    }
-    Ok(locks)
-}
-
-/// Moves a node's files durably, in the order of their names, so the archive arrives before the snapshot that refers to it.
-fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
-    identity::create_private_dir(to)?;
-    let names = fs::read_dir(from)?.map(|entry| Ok(entry?.file_name()));
-    for name in names.collect::<io::Result<BTreeSet<_>>>()? {
-        let stays = |prefix: &&str| name.to_string_lossy().starts_with(prefix);
-        if ![OLD, DRAFT, "lost+found"].iter().any(stays) {
-            fs::rename(from.join(&name), to.join(&name))?;
-            File::open(to)?.sync_all()?;
-        }
-    }
-    File::open(from)?.sync_all()
 }

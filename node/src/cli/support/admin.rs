@@ -57,9 +57,14 @@ impl AdminOptions {
         self.cluster.clone().unwrap_or_else(|| cluster_file::HERE.into())
     }
 
+    /// The addresses of the nodes to contact.
+    pub(in crate::cli) fn nodes(&self) -> Result<Vec<String>, Failure> {
+        client::addresses(&self.node, self.cluster.as_deref())
+    }
+
     /// Creates a client, unless all nodes refuse connections.
     pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        let nodes = self.nodes()?;
         client::check_listening(&nodes).await?;
         Ok(Client::new(nodes, patience))
     }

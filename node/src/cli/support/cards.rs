@@ -10,6 +10,7 @@ use ledger::{Genesis, NodeId};
 use super::local_nodes::at;
 use crate::cli::Failure;
 use server::base::config::Member;
+use server::base::seams::{Clock as _, SystemClock};
 use server::errln;
 use server::keys::identity;
 use server::keys::identity::card::{Card, SignedCard};
@@ -23,6 +24,11 @@ pub(in crate::cli) fn read(path: &Path) -> Result<SignedCard, Failure> {
     let read = fs::File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
     Card::parse_signed(&text).map_err(at(path))
+}
+
+pub(in crate::cli) fn has_expired(signed: &SignedCard) -> bool {
+    let certificate = signed.certificate.as_ref();
+    certificate.is_some_and(|certificate| certificate.expires() < SystemClock.now())
 }
 
 /// Where a party keeps a copy of its own card, if that names a host.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ledger::{ClusterId, Genesis, NodeId};
 use protocol::response::node::status::Status;
 use raft::FileDisk;
-use raft::offline::Image;
+use raft::offline::{Image, Owner};
 use serde::{Deserialize, Serialize};
 
 use super::local_nodes::{self, at};
@@ -15,6 +15,13 @@ use crate::cli::Failure;
 use server::cluster::recovery::Source;
 use server::errln;
 use server::keys::identity;
+
+/// The prefix of the subdirectory in which a recovery keeps a disk's old files.
+pub(in crate::cli) const OLD_DATA: &str = "before-";
+/// The name of a backup's manifest until the backup is complete.
+pub(in crate::cli) const UNFINISHED_MANIFEST: &str = "backup.incomplete";
+/// The name of the directory in which a backup is written, within a target that exists already.
+pub(in crate::cli) const STAGING: &str = "backup.partial";
 
 /// The file that describes a backup.
 #[derive(Serialize, Deserialize)]
@@ -31,6 +38,9 @@ pub(in crate::cli) struct Manifest {
     pub(in crate::cli) may_be_stale: bool,
     /// The time of the backup, in Unix milliseconds.
     pub(in crate::cli) created: u64,
+    /// The paths of the secret keys, which the backup leaves out.
+    #[serde(default)]
+    pub(in crate::cli) private_files: Vec<String>,
 }
 
 /// Where a backup has its cluster file. Backups up to release 0.5.0 have none.
@@ -61,8 +71,14 @@ pub(in crate::cli) fn candidates(from: &Path) -> Vec<PathBuf> {
 /// Opens a backup or a node's disk, or the most up-to-date disk of a data directory.
 pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
     std::fs::metadata(from).map_err(at(from))?;
+    if from.join(UNFINISHED_MANIFEST).exists() || from.ends_with(STAGING) {
+        return Err(at(from)(
+            "this backup was interrupted, or is still being written; use another one",
+        ));
+    }
     let (mut found, mut unusable) = (Vec::new(), Vec::new());
     for disk in candidates(from) {
+        check_not_split(&disk).await?;
         match read(&disk, genesis).await {
             Ok((progress, image)) => found.push((progress, disk, image)),
             Err(why) => unusable.push(format!("{}: {why}", disk.display())),
@@ -79,6 +95,31 @@ pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(Path
     }
     check_complete(&disk, &image)?;
     Ok((disk, image))
+}
+
+/// Refuses a disk whose log an interrupted recovery has moved away. Its snapshot alone would pass for a whole disk.
+async fn check_not_split(disk: &Path) -> Result<(), Failure> {
+    let Some(Owner {
+        group, disk: None, ..
+    }) = owner(disk).await
+    else {
+        return Ok(());
+    };
+    for entry in std::fs::read_dir(disk).map_err(at(disk))? {
+        let entry = entry.map_err(at(disk))?;
+        let is_old = entry.file_name().to_string_lossy().starts_with(OLD_DATA);
+        if is_old && owner(&entry.path()).await.is_some_and(|old| old.group == group) {
+            return Err(at(disk)(format!(
+                "an interrupted recovery has moved its log to {}. Finish that recovery in its own data directory, or move those files back",
+                entry.path().display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+async fn owner(disk: &Path) -> Option<Owner> {
+    Owner::of(Arc::new(FileDisk::read_only(disk))).await.ok()?
 }
 
 /// A warning, if the disk's own records show that it has lost data.

@@ -130,7 +130,12 @@ pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &S
 
 /// Waits for a confirmed leader, and returns the view of a node that is up to date.
 pub(in crate::cli) async fn wait(client: &Client) -> Result<View, Failure> {
-    let view = wait_within(client, PATIENCE).await?;
+    require_within(client, PATIENCE).await
+}
+
+/// Like [`wait`], with this time limit.
+pub(in crate::cli) async fn require_within(client: &Client, limit: Duration) -> Result<View, Failure> {
+    let view = wait_within(client, limit).await?;
     match view.status.leader {
         Some(_) => Ok(view),
         None => Err(Failure::Unavailable(no_leader(&view.status))),

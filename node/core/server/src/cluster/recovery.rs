@@ -17,6 +17,7 @@ use parking_lot::{Mutex, RwLock};
 use raft::offline::Image;
 use raft::{Capture, Disk, Payload, PeerAddr, Position, VerifyError};
 
+use super::founding::RunRecord;
 use crate::archive;
 use crate::audit::kept_log::Contents;
 use crate::audit::record::Record;
@@ -47,6 +48,12 @@ pub enum RecoveryError {
 /// The Raft group id of a generation.
 pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
     raft::group_id(genesis.cluster().0, lineage.number(), lineage.id().0)
+}
+
+/// Whether the node with the directory `home` has ever run in this Raft group.
+#[doc(hidden)]
+pub async fn has_run(home: Arc<dyn Disk>, group: [u8; 32]) -> io::Result<bool> {
+    Ok(RunRecord { home, group }.read().await?.is_some())
 }
 
 /// A disk's ledger at its cut.

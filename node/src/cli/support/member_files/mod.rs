@@ -1,5 +1,8 @@
 //! Adds, updates and removes a node in a party's cluster file and in its bundle of certificates. Everything else in them stays as it is.
 
+mod accepted;
+mod listening;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Write as _};
@@ -10,10 +13,12 @@ use ledger::NodeId;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
+pub(in crate::cli) use self::listening::{all_addresses, has_dns_name};
 use super::local_nodes::at;
 use crate::cli::Failure;
 use server::base::config::{Cluster, Tls};
 use server::keys::identity::card::SignedCard;
+use server::keys::identity::host_certificate::HostCertificate;
 
 /// The name of the bundle, unless the cluster file names another as `tls.ca`.
 const BUNDLE: &str = "certificates.pem";
@@ -84,7 +89,7 @@ impl MemberFiles {
         Ok(Cluster::parse(&self.path.display().to_string(), &self.text)?)
     }
 
-    /// Gives node `id` the addresses and the certificate of a card. A new section also gets the lines `options`.
+    /// Gives node `id` the addresses and the certificate of a card, and records the card as accepted. A new section also gets the lines `options`.
     pub(in crate::cli) fn put(
         &mut self,
         id: NodeId,
@@ -95,16 +100,34 @@ impl MemberFiles {
         if self.layout()?.node(id).is_none() {
             self.append(&(card.section(id) + options));
         }
-        for (key, address) in [("api", &card.api), ("peer", &card.peer)] {
-            let layout = self.layout()?;
-            if let Some(old) = layout.node(id).and_then(|table| table.get_ref().get(key)) {
-                self.text
-                    .replace_range(old.span(), &Value::from(address.as_str()).to_string());
-            }
-        }
+        self.follow_ports(id, card)?;
+        self.set_option(id, "api", &card.api)?;
+        self.set_option(id, "peer", &card.peer)?;
+        self.record_card(id, card)?;
         let pem = signed.certificate.as_ref().map(|certificate| certificate.pem());
         self.set_certificate(id, pem.as_deref())?;
         self.cluster().map(drop)
+    }
+
+    /// Changes an option of a node, if its section has that option.
+    fn set_option(&mut self, id: NodeId, key: &str, value: &str) -> Result<(), Failure> {
+        let layout = self.layout()?;
+        if let Some(old) = layout.node(id).and_then(|table| table.get_ref().get(key)) {
+            self.text
+                .replace_range(old.span(), &Value::from(value).to_string());
+        }
+        Ok(())
+    }
+
+    /// The certificate from the node's card, as the bundle on disk has it.
+    pub(in crate::cli) fn stored_certificate(&self, id: NodeId) -> Option<HostCertificate> {
+        let api = self.cluster().ok()?.node(id)?.api.clone();
+        let (path, _) = self.read_bundle().ok()?;
+        let bundle = fs::read_to_string(&path).ok()?;
+        let all = gridseal_client::https::certificates(&path).ok()?;
+        all.into_iter()
+            .filter_map(|der| HostCertificate::new(der.to_vec(), &api).ok())
+            .find(|certificate| bundle.contains(&format!("# node {id}\n{}", certificate.pem())))
     }
 
     /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are the operator's to remove.
@@ -138,14 +161,8 @@ impl MemberFiles {
     /// Adds the certificates of a PEM file to the bundle, without any private key that it holds. Those of cards are left out, because
     /// they must not outlast their nodes.
     pub(in crate::cli) fn trust(&mut self, pem_file: &str) -> Result<(), Failure> {
-        for block in pem_file.split_inclusive(END).filter(|block| block.ends_with(END)) {
-            let Some(start) = block.rfind(BEGIN) else { continue };
-            let (above, pem) = block.split_at(start);
-            let is_from_card = above
-                .trim()
-                .strip_prefix("# node ")
-                .is_some_and(|id| id.parse::<NodeId>().is_ok());
-            if !is_from_card && !self.read_bundle()?.1.contains(pem) {
+        for (above, pem) in certificate_blocks(pem_file) {
+            if !is_node_label(above) && !self.read_bundle()?.1.contains(pem) {
                 self.edit_bundle(None, &format!("{CA_LABEL}{pem}\n"))?;
             }
         }
@@ -249,6 +266,32 @@ impl MemberFiles {
     }
 }
 
+/// The certificates of a PEM file, each after the line above it.
+fn certificate_blocks(pem_file: &str) -> impl Iterator<Item = (&str, &str)> {
+    let blocks = pem_file.split_inclusive(END).filter(|block| block.ends_with(END));
+    blocks.filter_map(|block| {
+        let (before, pem) = block.split_at(block.rfind(BEGIN)?);
+        Some((before.trim().lines().next_back().unwrap_or_default(), pem))
+    })
+}
+
+fn is_node_label(line: &str) -> bool {
+    line.strip_prefix("# node ")
+        .is_some_and(|id| id.parse::<NodeId>().is_ok())
+}
+
+/// The certificates of a PEM file with their labels, and without anything else, such as a private key.
+pub(in crate::cli) fn public_part(pem_file: &str) -> String {
+    let mut public = String::new();
+    for (above, pem) in certificate_blocks(pem_file) {
+        if is_node_label(above) || above == CA_LABEL.trim_end() {
+            public += &format!("{above}\n");
+        }
+        public += &format!("{pem}\n");
+    }
+    public
+}
+
 /// Widens a range of a text to the lines that it touches, with their line ends.
 fn whole_lines(text: &str, range: Range<usize>) -> Range<usize> {
     let start = text[..range.start].rfind('\n').map_or(0, |newline| newline + 1);
@@ -281,7 +324,6 @@ pub(in crate::cli) fn replace(path: &Path, text: &str) -> io::Result<()> {
 mod tests {
     use ledger::Timestamp;
     use server::keys::identity::card::Card;
-    use server::keys::identity::host_certificate::HostCertificate;
 
     use super::*;
 

@@ -70,6 +70,15 @@ pub fn load_generation_keys(
     Ok(members.map(|member| (member.node, member.key)).collect())
 }
 
+/// Reads the recovery that began the data directory's generation; `None` for generation 0.
+///
+/// # Errors
+/// As [`load_lineage`].
+#[doc(hidden)]
+pub fn load_recovery(data: &Path, genesis: &Genesis) -> Result<Option<Recovery>, IdentityError> {
+    Ok(load(data, genesis)?.map(|json| json.recovery))
+}
+
 fn load(data: &Path, genesis: &Genesis) -> Result<Option<GenerationJson>, IdentityError> {
     let path = generation_path(data);
     let text = match fs::read_to_string(&path) {
@@ -99,6 +108,10 @@ pub fn write_generation(data: &Path, lineage: Lineage, recovery: Recovery) -> Re
         recovery,
     };
     let text = serde_json::to_string_pretty(&json).map_err(|error| IdentityError::file(&path, error))?;
+    // An interrupted attempt with the same signed request has left a file of this name.
+    if next.exists() {
+        fs::remove_file(&next).map_err(|error| IdentityError::file(&next, error))?;
+    }
     write_new(&next, format!("{text}\n").as_bytes(), 0o644)?;
     let replaced = fs::rename(&next, &path).and_then(|()| File::open(data)?.sync_all());
     replaced.map_err(|error| IdentityError::file(&path, error))

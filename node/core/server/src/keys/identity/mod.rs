@@ -30,7 +30,9 @@ use ledger::{Genesis, PublicKey, Timestamp};
 pub use proofs::genesis::parse as parse_genesis;
 pub use proofs::keys::{key_x, parse_key_x, public, sign_envelope};
 
-pub use self::generation::{generation_path, load_generation_keys, load_lineage, write_generation};
+pub use self::generation::{
+    generation_path, load_generation_keys, load_lineage, load_recovery, write_generation,
+};
 use self::key_file::write_new;
 pub use self::key_file::{
     Fill, create_private_dir, earlier_key_paths, ensure_key, os_entropy, read_key, renew_key,

@@ -1,0 +1,117 @@
+//! The files of a host that was founded with a card: where they make it listen, and which of them a backup has.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use server::base::config::Cluster;
+
+use super::hosts::{Running, refused, with_card};
+use crate::common::cluster::SOON;
+use crate::common::parties::Party;
+use crate::common::{copy, eventually};
+
+fn listens_at(party: &Party, id: u64) -> String {
+    let cluster = Cluster::read(&party.dir.join("cluster.toml")).expect("valid");
+    let node = cluster.node(id).expect("listed");
+    format!("{} {}", node.bind_api, node.bind_peer)
+}
+
+fn make_card(party: &Party, name: &str, flags: &str) {
+    let command = format!("keys card --name {name} {flags}");
+    let card = party.ok(&Vec::from_iter(command.split(' ')));
+    fs::write(party.dir.join(format!("../{name}.card")), card).expect("written");
+}
+
+#[test]
+fn only_the_own_node_with_a_certificate_for_a_dns_name_listens_on_all_addresses() {
+    let dir = tempfile::tempdir().expect("a directory");
+    make_card(
+        &Party::new(dir.path().join("mill"), 2),
+        "mill",
+        "--host mill.example",
+    );
+    let cases = [
+        ("--host coop.example --api-port 8443", "[::]:8443 [::]:4000"),
+        ("--host localhost", "localhost:3000 localhost:4000"),
+        ("--host 192.0.2.7", "192.0.2.7:3000 192.0.2.7:4000"),
+        ("--host ::1", "[::1]:3000 [::1]:4000"),
+        (
+            "--api coop.example:1 --peer coop.example:2",
+            "coop.example:1 coop.example:2",
+        ),
+    ];
+    for (number, (flags, expected)) in cases.into_iter().enumerate() {
+        let coop = Party::new(dir.path().join(number.to_string()), 1);
+        make_card(&coop, "coop", flags);
+        for is_new in [true, false] {
+            let (code, _, notes) = coop.run(&["keys", "genesis", "../coop.card", "../mill.card"]);
+            assert_eq!(code, 0, "{notes}");
+            assert_eq!(
+                notes.contains("listens on all"),
+                is_new && expected.contains("[::]")
+            );
+            assert_eq!(listens_at(&coop, 1), expected);
+            assert_eq!(listens_at(&coop, 2), "mill.example:3000 mill.example:4000");
+        }
+    }
+}
+
+#[test]
+fn a_node_on_all_addresses_follows_its_ports_and_never_falls_back_to_plain_http() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let coop = Party::new(dir.path().join("coop"), 1);
+    make_card(&coop, "coop", "--host coop.example");
+    coop.ok(&["keys", "genesis", "../coop.card"]);
+    let file = coop.dir.join("cluster.toml");
+    let text = fs::read_to_string(&file).expect("the cluster file");
+    fs::write(&file, text.replace("[::]:4000", "192.0.2.7:4000")).expect("written");
+
+    make_card(
+        &coop,
+        "coop",
+        "--host coop.example --api-port 3001 --peer-port 4001 --renew",
+    );
+    assert_eq!(listens_at(&coop, 1), "[::]:3001 192.0.2.7:4000");
+    fs::remove_file(coop.dir.join("data/https.key")).expect("the key");
+    refused(&coop, &["node"], 2, "https.key: no such file");
+}
+
+#[test]
+fn a_backup_has_no_private_key_and_restores_a_host_with_the_files_that_it_names() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let coop = with_card(dir.path(), "coop", 1);
+    coop.ok(&["keys", "genesis", "../coop.card"]);
+    let read = |name: &str| fs::read_to_string(coop.dir.join(name)).expect(name);
+    let bundle = read("certificates.pem");
+    let both = read("data/https.key");
+    let (key, _) = both.split_once("-----BEGIN CERTIFICATE").expect("both parts");
+    fs::write(coop.dir.join("certificates.pem"), format!("{key}{bundle}{key}")).expect("written");
+    let await_leader = |party: &Party| {
+        eventually("the node leads", SOON, || {
+            party.run(&["member", "list"]).1.contains("leads").then_some(())
+        });
+    };
+    let node = Running::start(&coop, &[]);
+    await_leader(&coop);
+    let printed = coop.ok(&["backup", "../copy"]);
+    drop(node);
+    assert_eq!(read("../copy/certificates.pem"), bundle);
+
+    let private = ["data/admin.key", "data/https.key", "data/node-1/node.key"];
+    let manifest: Value = serde_json::from_str(&read("../copy/backup.json")).expect("JSON");
+    assert_eq!(manifest["private_files"], json!(private));
+    let new = Party::new(dir.path().join("new"), 1);
+    fs::create_dir_all(new.dir.join("data/node-1")).expect("a directory");
+    for name in private {
+        assert!(printed.contains(name), "{printed}");
+        copy(&coop.dir.join(name), &new.dir.join(name));
+    }
+
+    let recover = ["recover", "--from", "../copy", "--yes"];
+    copy(&dir.path().join("copy/cluster.toml"), &new.dir);
+    refused(&new, &recover, 2, "cp ../copy/certificates.pem certificates.pem");
+    copy(&dir.path().join("copy/certificates.pem"), &new.dir);
+    new.ok(&recover);
+    let _node = Running::start(&new, &[]);
+    await_leader(&new);
+}
