@@ -9,7 +9,7 @@ const HELPERS: &str = r#"
 top=$PWD/hosts
 declare -A nodes
 on() { mkdir -p "$top/$1" && cd "$top/$1"; }
-lose() { kill -9 "${nodes[$1]}"; unset "nodes[$1]"; }
+lose() { kill -9 "${nodes[$1]}"; wait "${nodes[$1]}" || true; unset "nodes[$1]"; }
 fingerprint() { gridseal keys show --data ../factory/data | sed -n 's/.*with the fingerprint //p'; }
 healthy() {
     for host in "${!nodes[@]}"; do
@@ -24,7 +24,7 @@ healthy() {
 "#;
 
 /// The page with each line of its examples run on the hosts that the preceding `# on HOST, HOST` names. After an example that has
-/// started a node or given out a card, all hosts must be healthy.
+/// started a node or added a card as node 1, all hosts must be healthy.
 pub(super) fn on_one_machine(page: &Page) -> Page {
     // A port that is reserved for this process makes the addresses unique, so that the guide's own ports are free there.
     let reserved = local_cluster::free_address().expect("a free port");
@@ -34,12 +34,16 @@ pub(super) fn on_one_machine(page: &Page) -> Page {
         .and_then(|port| port.parse().ok())
         .expect("a port");
     let [high, low] = port.to_be_bytes();
-    let card = Regex::new(r"\w+\.card").expect("an expression");
+    // The files that the hosts send each other are in the folder above theirs.
+    let sent = Regex::new(r" (\w+\.card|(?:recovery|generation|bill\.proof)\.json)").expect("an expression");
     let (mut text, mut all) = (format!("```sh drill\n{HELPERS}```\n"), Vec::new());
     for block in page.blocks().iter().filter(|block| block.note == "drill") {
         let (mut script, mut hosts) = (String::new(), Vec::new());
         if block.body.contains("member remove --id 3") {
             script += "lose grid\n";
+        }
+        if block.body.contains("tar -xpf KEYS") {
+            script += "lose factory; lose grid; lose coop; cd $top; rm -r factory grid\n";
         }
         for line in block.body.lines() {
             if let Some(named) = line.strip_prefix("# on ") {
@@ -49,18 +53,22 @@ pub(super) fn on_one_machine(page: &Page) -> Page {
             }
             for host in &hosts {
                 let number = 1 + all.iter().position(|known| known == host).expect("listed");
-                let command = card
-                    .replace_all(line, "../$0")
+                let party = host.trim_end_matches('2');
+                let command = sent
+                    .replace_all(line, " ../$1")
                     .replace(&format!("{host}.example"), &format!("127.{high}.{low}.{number}"))
                     .replace("FINGERPRINT", "$(fingerprint)")
-                    .replace("BACKUP", "../grid/data");
+                    .replace("SAFE_COPY", "../grid/data")
+                    .replace("FROM_MEMBER", "../factory")
+                    .replace("BACKUP", &format!("../{party}-backup"))
+                    .replace("KEYS", &format!("../{party}-keys.tar"));
                 script += &match command.starts_with("gridseal node") {
                     true => format!("on {host}; {command} 2>node.log & nodes[{host}]=$!\n"),
                     false => format!("on {host}; {command}\n"),
                 };
             }
         }
-        if block.body.contains("gridseal node") || block.body.contains("--renew") {
+        if block.body.contains("gridseal node") || block.body.contains(".card --id 1") {
             script += "healthy\n";
         }
         text += &format!("```sh drill\n{script}```\n");

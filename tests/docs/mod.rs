@@ -37,6 +37,10 @@ const SIMULATOR_PAGES: [&str; 2] = ["docs/simulator.md", "docs/guides/outages.md
 /// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
 const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
 
+/// The part of `docs/guides/backup.md` that needs several hosts.
+#[cfg(target_os = "linux")]
+const TWO_LOST_HOSTS: &str = "## Drill: two of three hosts are lost";
+
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 
@@ -93,7 +97,25 @@ fn gate_the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
+    let (local, _) = Page::read("docs/guides/backup.md").split_at(TWO_LOST_HOSTS);
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&local);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_two_lost_hosts_are_restored_and_an_earlier_bill_verifies() {
+    let (founding, _) = Page::read("docs/guides/hosts.md").split_at("## A party joins");
+    let (_, trade) = Page::read("docs/guides/parties.md").split_at("## 2. Grant roles");
+    let (_, drill) = Page::read("docs/guides/backup.md").split_at(TWO_LOST_HOSTS);
+
+    let guides = hosts::on_one_machine(&founding.followed_by(&drill));
+    let (mut before, mut after) = guides.split_at("```sh drill\non coop; gridseal backup");
+    before.text += "```sh drill\ncd $top\n```\n";
+    // The new hosts don't have the key that the trade has made the default.
+    after.text.insert_str(0, "```sh drill\nunset GRIDSEAL_KEY\n```\n");
+    after.text += "```text\n…\nsun …sold …3.500 …1.400000\n…\n```\n";
+    Shell::new(&Plan::nodes(1).prepare()).run_drill(&before.followed_by(&trade).followed_by(&after));
 }
 
 #[test]
