@@ -18,9 +18,13 @@ use crate::types::TypeConfig;
 /// After this many consecutive checks without a majority's response, heartbeats are suspended; after as many more they resume.
 const CHECKS: u32 = 3;
 
-/// Whether this node considers itself the leader but has suspended its heartbeats.
+/// The handle of the check. Clones share it.
 #[derive(Clone, Default)]
-pub(super) struct CheckQuorum(Arc<AtomicBool>);
+pub(super) struct CheckQuorum {
+    /// Whether this node considers itself the leader but has suspended its heartbeats.
+    is_silent: Arc<AtomicBool>,
+    ignores_responses: Arc<AtomicBool>,
+}
 
 impl CheckQuorum {
     /// Checks every `election_max`. It counts checks rather than elapsed time, so that a process pause isn't taken for a lost
@@ -48,11 +52,12 @@ impl CheckQuorum {
                         (metrics.current_term, acked)
                     })
                 };
-                let news = now.is_none() || now != heard;
+                let is_answered = now != heard && !shared.ignores_responses.load(Ordering::Relaxed);
+                let news = now.is_none() || is_answered;
                 heard = now;
                 checks = if news { 0 } else { checks + 1 };
                 let silent = checks / CHECKS % 2 == 1;
-                if shared.0.swap(silent, Ordering::Relaxed) != silent {
+                if shared.is_silent.swap(silent, Ordering::Relaxed) != silent {
                     raft.runtime_config().heartbeat(!silent);
                 }
                 // Heartbeats are suspended and resumed repeatedly during an outage; warn only the first time.
@@ -72,6 +77,11 @@ impl CheckQuorum {
     }
 
     pub(super) fn is_silent(&self) -> bool {
-        self.0.load(Ordering::Relaxed)
+        self.is_silent.load(Ordering::Relaxed)
+    }
+
+    /// Sets whether responses count for nothing, because only heartbeats get them.
+    pub(super) fn ignore_responses(&self, ignores: bool) {
+        self.ignores_responses.store(ignores, Ordering::Relaxed);
     }
 }

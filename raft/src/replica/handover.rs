@@ -79,18 +79,34 @@ impl Replica {
     pub fn give_way(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
+            let failing = self.failing_voters(&status);
             let successor = self.find_successor(&status, None, Reach::WithoutLeader).await;
             let successor = successor.map_err(ChangeError::Refused)?;
-            // The successor ignores the transfer, because it lacks entries. But the heartbeats stop, so an ordinary election follows.
+            if self.is_outage_over(&failing).await {
+                return Err(ChangeError::Refused(
+                    "the leader can connect to more voters again".into(),
+                ));
+            }
+
+            // A successor that lacks entries ignores the transfer. But the heartbeats stop, so an ordinary election follows.
             self.resign(successor, GIVE_WAY_APPENDS * self.timing().append)
                 .await
         })
     }
 
-    /// On the leader: the members to which entries or snapshots have timed out repeatedly, without any arriving since.
+    /// On a slow leader: like [`Replica::transfer_leader`], but the successor must be able to win without this node, whose vote may
+    /// come too late.
     #[doc(hidden)]
-    pub fn timed_out_members(&self, term: u64) -> BTreeSet<u64> {
-        self.0.context.append_timeouts.repeated(term)
+    pub fn give_way_to(&self, to: u64) -> BoxFuture<'_, Result<u64, ChangeError>> {
+        Box::pin(async move {
+            let status = self.leader_status()?;
+            let has_links = self.find_successor(&status, Some(to), Reach::WithoutLeader).await;
+            has_links.map_err(ChangeError::Refused)?;
+            let has_log = self.check_log(&status, to).await;
+            has_log.map_err(|why| ChangeError::Refused(format!("node {to} {why}")))?;
+
+            self.resign(to, self.timing().append).await
+        })
     }
 
     /// Reports whether this node's disk hangs. While it does, a transfer neither chooses this node nor counts on its vote.
@@ -166,9 +182,10 @@ impl Replica {
     async fn check_links(&self, voters: &[BTreeSet<u64>], node: u64) -> Result<(), String> {
         match self.survey().ask(node, Query::Majority(voters.to_vec())).await {
             Err(error) => Err(format!("can't be reached ({error})")),
-            Ok(Some(report)) if !report.can_lead => {
-                Err("is in quarantine, has a hung disk or has reported a fault".into())
-            }
+            Ok(Some(report)) if !report.can_lead => Err(
+                "is in quarantine, has a hung disk, has reported a fault or has just given way as the leader"
+                    .into(),
+            ),
             Ok(Some(report)) if !is_quorum(voters, &report.reached) => {
                 let voters: BTreeSet<u64> = voters.iter().flatten().copied().collect();
                 let lacking = voters.difference(&report.reached);

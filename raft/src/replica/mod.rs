@@ -22,6 +22,7 @@ mod leader_log;
 mod lease_gate;
 mod links;
 mod membership;
+mod stall;
 mod successor;
 mod supervisor;
 
@@ -45,6 +46,7 @@ use self::barrier::Barrier;
 use self::check_quorum::CheckQuorum;
 use self::lease_gate::LeaseGate;
 pub use self::links::LeaderLink;
+pub use self::stall::FailingVoters;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::checkpoint::Position;
@@ -66,7 +68,7 @@ use crate::state_machine::{Capture, StateMachine};
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, AppendTimeouts, CallClient, ClientFactory, Context, Installer, LastHeard, Pacing,
+    self, AppendFailures, CallClient, ClientFactory, Context, Installer, LastHeard, Pacing,
     PreVoteConnections, Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage, Vacancy,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
@@ -94,6 +96,7 @@ struct Inner {
     purge: supervisor::Purge,
     seeds: SeededSpawner,
     barrier: Barrier,
+    check_quorum: CheckQuorum,
     lease_gate: LeaseGate,
     caller: CallClient,
     context: Arc<Context>,
@@ -219,7 +222,7 @@ impl Replica {
                 last_heard: LastHeard::default(),
                 pacing: Pacing::default(),
                 vacancy: Vacancy::default(),
-                append_timeouts: AppendTimeouts::default(),
+                append_failures: AppendFailures::default(),
                 registered: RegisteredAddresses::default(),
                 rejections: Rejections::default(),
                 stage: if quarantined {
@@ -286,7 +289,7 @@ impl Replica {
             };
             seeds.spawn(transport::serve(listener, Arc::new(server)));
             let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
-            let barrier = Barrier::start(&seeds, raft.clone(), check_quorum, config.timing.read);
+            let barrier = Barrier::start(&seeds, raft.clone(), check_quorum.clone(), config.timing.read);
             let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
             supervisor::trigger_snapshots(&seeds, raft.clone(), applier.clone());
             let (status, status_rx) = watch::channel(Status {
@@ -346,6 +349,7 @@ impl Replica {
                 purge,
                 seeds,
                 barrier,
+                check_quorum,
                 lease_gate,
                 status: status_rx,
                 faults,

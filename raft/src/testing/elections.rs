@@ -1,17 +1,16 @@
 //! Elections among slow disks, a leader whose entries don't arrive, and the log lines about new leaders.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::handover::group;
 use super::log_lines::Lines;
 use super::replica_faults::{config, members, start_with, write};
 use super::{Journal, Links, MemoryDisk};
-use crate::{ChangeError, Replica, Role};
+use crate::{Candidacy, ChangeError, FailingVoters, Replica, Role};
 
 fn isolate(links: &Links, node: u64, size: u64) {
     for other in 1..=size {
@@ -77,7 +76,7 @@ async fn every_mix_of_quick_and_slow_disks_elects_a_leader() {
 async fn stall(links: &Links, leader: &Replica) {
     links.lose_large_chunks_from("node1");
     write(&[leader], "small entries still arrive").await;
-    assert_eq!(leader.timed_out_members(leader.status().term), BTreeSet::new());
+    assert!(leader.failing_voters(&leader.status()).losing_entries.is_empty());
     assert!(leader.propose(vec![Bytes::from(vec![7; 4_000])]).await.is_err());
     assert_eq!(leader.status().role, Role::Leader);
 }
@@ -87,9 +86,10 @@ async fn a_leader_whose_entries_time_out_gives_way() {
     let links = Links::default();
     let replicas = group(&links, 3).await;
     stall(&links, &replicas[0]).await;
-    let term = replicas[0].status().term;
-    assert_eq!(replicas[0].timed_out_members(term), [2, 3].into());
-    assert_eq!(replicas[0].timed_out_members(term + 1), BTreeSet::new());
+    let mut status = replicas[0].status();
+    assert_eq!(replicas[0].failing_voters(&status).losing_entries, [2, 3].into());
+    status.term += 1;
+    assert_eq!(replicas[0].failing_voters(&status), FailingVoters::default());
     let result = replicas[0].give_way().await;
     assert!(
         matches!(result, Ok(2 | 3) | Err(ChangeError::Unknown(_))),
@@ -126,6 +126,85 @@ async fn it_campaigns_again_after_a_while_if_only_its_log_can_win() {
     sleep(Duration::from_secs(4)).await;
     let status = replicas[0].status();
     assert!(status.role == Role::Leader && status.term > term, "{status:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn broken_connections_count_like_timeouts() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    links.reset_large_chunks_from("node1");
+
+    // No append has timed out by the end of this.
+    let proposal = replicas[0].propose(vec![Bytes::from(vec![7; 4_000])]);
+    assert!(timeout(replicas[0].timing().append / 2, proposal).await.is_err());
+    let failing = replicas[0].failing_voters(&replicas[0].status());
+    assert_eq!(failing.losing_entries, [2, 3].into());
+}
+
+/// Breaks the connections for node 1's entries, and refuses new ones. Those of its heartbeats go on working.
+async fn stall_without_dials(links: &Links, leader: &Replica) {
+    sleep(Duration::from_secs(1)).await;
+    links.refuse_dials_from(&["node1"]);
+    links.reset_large_chunks_from("node1");
+    assert!(leader.propose(vec![Bytes::from(vec![7; 4_000])]).await.is_err());
+
+    assert_eq!(leader.live_leader(), Some(1));
+    assert_eq!(leader.failing_voters(&leader.status()).undiallable, [2, 3].into());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_can_dial_nobody_is_replaced_once_it_interrupts_its_heartbeats() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    stall_without_dials(&links, &replicas[0]).await;
+    let result = replicas[0].give_way().await;
+    assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
+
+    replicas[0].interrupt_heartbeats(true);
+    sleep(Duration::from_secs(3)).await;
+    assert!(matches!(replicas[0].live_leader(), Some(2 | 3)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_does_not_give_way_to_voters_that_have_just_returned() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    stall_without_dials(&links, &replicas[0]).await;
+
+    links.refuse_dials_from(&[]);
+    let result = replicas[0].give_way().await;
+    assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_leader_gives_way_only_to_a_voter_that_wins_without_it() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    assert_eq!(replicas[0].give_way_to(2).await, Ok(2));
+    write(&[&replicas[1]], "under node 2").await;
+
+    isolate(&links, 3, 3);
+    let result = replicas[1].give_way_to(1).await;
+    assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_limited_candidacy_prevents_handovers_and_a_withdrawn_one_also_campaigns() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    sleep(Duration::from_secs(1)).await;
+    replicas[1].set_candidacy(Candidacy::ElectionOnly);
+    replicas[2].set_candidacy(Candidacy::Withdrawn);
+    let result = replicas[0].transfer_leader(None).await;
+    assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
+
+    replicas[1].set_candidacy(Candidacy::Withdrawn);
+    isolate(&links, 1, 3);
+    sleep(Duration::from_secs(5)).await;
+    assert_eq!(replicas[1].live_leader(), None);
+
+    replicas[1].set_candidacy(Candidacy::ElectionOnly);
+    assert_eq!(write(&[&replicas[1], &replicas[2]], "resumed").await.0, 2);
 }
 
 #[tokio::test(start_paused = true)]

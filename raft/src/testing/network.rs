@@ -81,6 +81,10 @@ pub(crate) struct Links {
     closed: Arc<watch::Sender<BTreeSet<(String, String)>>>,
     /// The members whose large chunks are never delivered, nor anything after them on the same connection.
     small_mtu: Arc<Mutex<BTreeSet<String>>>,
+    /// The members whose large chunks end their connection.
+    resetting: Arc<Mutex<BTreeSet<String>>>,
+    /// The members whose new connections are refused.
+    refused: Arc<Mutex<BTreeSet<String>>>,
     /// The latency of each chunk.
     delay: Duration,
 }
@@ -118,6 +122,15 @@ impl Links {
         self.small_mtu.lock().insert(from.to_owned());
     }
 
+    pub(crate) fn reset_large_chunks_from(&self, from: &str) {
+        self.resetting.lock().insert(from.to_owned());
+    }
+
+    /// Refuses the new connections of these members, and of no others.
+    pub(crate) fn refuse_dials_from(&self, members: &[&str]) {
+        *self.refused.lock() = members.iter().map(|member| (*member).to_owned()).collect();
+    }
+
     /// Forwards bytes until either end closes. Chunks travel concurrently, so latency doesn't limit bandwidth.
     async fn carry(
         self,
@@ -144,6 +157,9 @@ impl Links {
                 if bytes.len() > MTU && self.small_mtu.lock().contains(&way.0) {
                     std::future::pending::<()>().await;
                 }
+                if bytes.len() > MTU && self.resetting.lock().contains(&way.0) {
+                    break;
+                }
                 // Hold the bytes back while this direction is closed. The wait can't fail, because this task owns a sender.
                 let _ = closed.wait_for(|closed| !closed.contains(&way)).await;
                 to.write_all(&bytes).await?;
@@ -165,6 +181,9 @@ impl Network for Link {
         Box::pin(async move {
             // As with TCP, connecting takes one round trip.
             sleep(2 * self.links.delay).await;
+            if self.links.refused.lock().contains(&self.name) {
+                return Err(io::ErrorKind::ConnectionRefused.into());
+            }
             let far = self.links.network.dial(addr).await?;
             let (near, middle) = duplex(64 << 10);
             let (from_near, to_near) = split(Box::new(middle) as BoxStream);

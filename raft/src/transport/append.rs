@@ -33,11 +33,11 @@ const WINDOW_BYTES: usize = 8 << 20;
 
 type Answer = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
-/// By peer: a term, and how often entries or a snapshot have timed out in it since the peer last acknowledged any.
+/// By peer: a term, and how often entries or a snapshot have timed out or broken off in it since the peer last acknowledged any.
 #[derive(Default)]
-pub(crate) struct AppendTimeouts(Mutex<BTreeMap<u64, (u64, u32)>>);
+pub(crate) struct AppendFailures(Mutex<BTreeMap<u64, (u64, u32)>>);
 
-impl AppendTimeouts {
+impl AppendFailures {
     pub(super) fn add(&self, peer: u64, term: u64) {
         let mut all = self.0.lock();
         let known = all.entry(peer).or_default();
@@ -51,7 +51,7 @@ impl AppendTimeouts {
         self.0.lock().remove(&peer);
     }
 
-    /// The peers with more than one timeout in this term. A single one may be due to a lost connection, or to a pause of this process.
+    /// The peers with more than one failure in this term. A single one may be due to a lost connection, or to a pause of this process.
     pub(crate) fn repeated(&self, term: u64) -> BTreeSet<u64> {
         let all = self.0.lock();
         let repeated = all.iter().filter(|(_, (of, count))| *of == term && *count > 1);
@@ -181,9 +181,7 @@ where
             }
             Err(SessionError::TimedOut) => {
                 self.ended = true;
-                if let Some(term) = self.open.iter().find_map(|open| open.entries_in) {
-                    self.lane.context.append_timeouts.add(self.lane.target, term);
-                }
+                self.count_failure();
                 let timeout = Timeout {
                     action: RPCTypes::AppendEntries,
                     id: self.lane.context.identity.node,
@@ -199,8 +197,16 @@ where
             }
             Err(SessionError::Io(error)) => {
                 self.ended = true;
+                self.count_failure();
                 Some((Err(RPCError::Network(NetworkError::new(&error))), self))
             }
+        }
+    }
+
+    /// Counts a failed connection, if entries were in flight on it.
+    fn count_failure(&self) {
+        if let Some(term) = self.open.iter().find_map(|open| open.entries_in) {
+            self.lane.context.append_failures.add(self.lane.target, term);
         }
     }
 
@@ -279,7 +285,7 @@ where
                 .into()));
             };
             if answered.entries_in.is_some() {
-                self.lane.context.append_timeouts.clear(self.lane.target);
+                self.lane.context.append_failures.clear(self.lane.target);
             }
             self.restart_deadline();
             let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;

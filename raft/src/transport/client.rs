@@ -24,6 +24,7 @@ use super::append::{AppendLane, Session};
 use super::dial::dial_with;
 use super::frame::Frames;
 use super::hello::Lane;
+use super::leader_failure::BROKEN;
 use super::{Cause, Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;
 use crate::codec;
@@ -241,7 +242,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             )));
         };
         let covered = snapshot.meta.last_log_id.map_or(0, |last| last.index());
-        let (term, timeouts) = (vote.leader_id.term, &self.context.append_timeouts);
+        let term = vote.leader_id.term;
+        let failures = &self.context.append_failures;
         let _retained = RetainedLog::after(covered, &self.context);
         let mut withheld = self.context.withheld.subscribe();
         tokio::select! {
@@ -253,8 +255,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = snapshot::send(&self.context, self.target, &self.addr.0, vote, snapshot.meta, file) => {
                 match &sent {
-                    Ok(_) => timeouts.clear(self.target),
-                    Err(error) if error.kind() == io::ErrorKind::TimedOut => timeouts.add(self.target, term),
+                    Ok(_) => failures.clear(self.target),
+                    Err(error) if is_lost_in_transit(error) => failures.add(self.target, term),
                     Err(_) => {}
                 }
                 sent.map(SnapshotResponse::new)
@@ -262,6 +264,11 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             }
         }
     }
+}
+
+/// Whether a transfer has timed out or broken off, as opposed to being rejected by its receiver.
+fn is_lost_in_transit(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::TimedOut || BROKEN.contains(&error.kind())
 }
 
 /// Extends a request that begins right after entry 0 to include that entry.

@@ -27,8 +27,8 @@ const DELAY: Duration = Duration::from_millis(30);
 const CHECKS: usize = 20;
 /// The interval between probes.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(5);
-/// The errors seen on a connection that was accepted by an exiting process.
-const BROKEN: [io::ErrorKind; 3] = [
+/// The errors seen on a connection that breaks, such as one that was accepted by an exiting process.
+pub(super) const BROKEN: [io::ErrorKind; 3] = [
     io::ErrorKind::ConnectionReset,
     io::ErrorKind::BrokenPipe,
     io::ErrorKind::UnexpectedEof,

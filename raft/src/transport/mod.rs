@@ -95,13 +95,14 @@ use crate::tls::PeerTls;
 use crate::types::{PeerAddr, TypeConfig};
 use crate::wal::Identity;
 
-pub(crate) use append::AppendTimeouts;
+pub(crate) use append::AppendFailures;
 pub(crate) use attachment::repair::run as repair_attachments;
 pub(crate) use call::CallClient;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
 pub(crate) use dial::RegisteredAddresses;
 pub(crate) use greeting::{greet, run as greet_members};
 pub(crate) use key_lookup::{follow_members, look_up as look_up_keys};
+pub use pacing::Candidacy;
 pub(crate) use pacing::Pacing;
 pub use quarantine::Quarantine;
 pub(crate) use quarantine::run as quarantine;
@@ -141,7 +142,7 @@ pub(crate) struct Context {
     pub(crate) last_heard: LastHeard,
     pub(crate) pacing: Pacing,
     pub(crate) vacancy: Vacancy,
-    pub(crate) append_timeouts: AppendTimeouts,
+    pub(crate) append_failures: AppendFailures,
     pub(crate) registered: RegisteredAddresses,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,

@@ -15,11 +15,26 @@ use tokio::time::Instant;
 
 use crate::log_store::VoteWrite;
 
+/// How a node may become the leader.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Candidacy {
+    /// By a handover or an election.
+    #[default]
+    Full,
+    /// It tells its peers that it can't lead, so none hands over to it. It still campaigns when there is no leader.
+    ElectionOnly,
+    /// It doesn't campaign either.
+    Withdrawn,
+}
+
 /// Decides when this node takes part in pre-votes.
 #[derive(Default)]
 pub(crate) struct Pacing {
     open_requests: AtomicUsize,
     held_until: Mutex<Option<Instant>>,
+    candidacy: Mutex<Candidacy>,
 }
 
 /// Counts a request for a vote as unanswered until it is dropped.
@@ -54,7 +69,16 @@ impl Pacing {
         *until = (*until).max(Some(Instant::now() + time));
     }
 
+    pub(crate) fn set_candidacy(&self, candidacy: Candidacy) {
+        *self.candidacy.lock() = candidacy;
+    }
+
+    pub(super) fn candidacy(&self) -> Candidacy {
+        *self.candidacy.lock()
+    }
+
     pub(super) fn is_held(&self) -> bool {
-        self.held_until.lock().is_some_and(|until| Instant::now() < until)
+        self.candidacy() == Candidacy::Withdrawn
+            || self.held_until.lock().is_some_and(|until| Instant::now() < until)
     }
 }

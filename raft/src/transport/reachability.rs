@@ -36,6 +36,11 @@ impl Reachability {
         }
     }
 
+    /// Whether the last attempt to connect to a peer has failed.
+    pub(crate) fn has_outage(&self, peer: u64) -> bool {
+        self.0.lock().contains_key(&peer)
+    }
+
     fn news(&self, peer: u64, error: Option<&io::Error>) -> Option<Change> {
         let mut reachability = self.0.lock();
         let Some(error) = error else {

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::dial::dial_with;
 use super::hello::Lane;
-use super::{Context, Stage, wire, within};
+use super::{Candidacy, Context, Stage, wire, within};
 use crate::applier::Applier;
 use crate::codec;
 use crate::types::{TypeConfig, Vote};
@@ -59,7 +59,8 @@ pub(crate) struct Report {
 pub(crate) struct Links {
     /// The member itself, and those that it can dial and that can dial it.
     pub(crate) two_way: BTreeSet<u64>,
-    /// Those among them that could lead. The others have a hung disk or an alarm, or are in quarantine, so they don't sign either.
+    /// Those among them that could lead. The others have a hung disk or an alarm, are in quarantine, or have just given way, so
+    /// their signatures can't be counted on either.
     /// `None` if the member's build doesn't report them.
     pub(crate) fit: Option<BTreeSet<u64>>,
     pub(crate) can_lead: bool,
@@ -282,6 +283,9 @@ impl Survey<'_> {
     }
 
     fn can_lead(self) -> bool {
-        self.can_store() && self.context.stage() >= Stage::Campaigning && !*self.context.withheld.borrow()
+        self.can_store()
+            && self.context.stage() >= Stage::Campaigning
+            && !*self.context.withheld.borrow()
+            && self.context.pacing.candidacy() == Candidacy::Full
     }
 }

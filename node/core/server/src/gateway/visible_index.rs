@@ -46,9 +46,21 @@ impl Gateway {
         })
     }
 
-    async fn visible_index(&self) -> Option<u64> {
+    /// Asks a member how far it has applied the log.
+    pub(crate) async fn ask_applied(&self, node: NodeId) -> Option<u64> {
+        if self.has_met_older_build() {
+            return None;
+        }
+        Some(self.ask_progress(node).await?.applied)
+    }
+
+    fn has_met_older_build(&self) -> bool {
         let older_build_seen = *self.inner.older_build_seen.lock();
-        if older_build_seen.is_some_and(|seen| seen.elapsed() < OLDER_BUILD_PAUSE) {
+        older_build_seen.is_some_and(|seen| seen.elapsed() < OLDER_BUILD_PAUSE)
+    }
+
+    async fn visible_index(&self) -> Option<u64> {
+        if self.has_met_older_build() {
             return None;
         }
         // If the term and the membership are stable, all unapplied entries come from the current leader, and only these members have them.

@@ -1,38 +1,44 @@
 //! The actor that makes a leader hand over by itself. Only an admin's command and a shutdown also do that.
 //!
 //! It observes the node four times a second, asks the pure [`policy`] what to do, and runs one [`attempt`] at a time. Observing causes
-//! no traffic.
+//! traffic only while a committed entry waits to be applied.
 
 mod attempt;
+mod lag;
+mod notices;
 mod policy;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use actix::{Actor, ActorFutureExt as _, AsyncContext as _, Context, SpawnHandle, fut};
 use ledger::{Ledger, NodeId};
 use parking_lot::RwLock;
-use raft::{ChangeError, Replica, Role, Status};
+use raft::{ChangeError, FailingVoters, Replica, Role, Status};
 use tokio::time::Instant;
 
+use self::lag::{Applying, QuickerVoter};
 use self::policy::{Limits, Observation, Outcome, Reason, State};
-use crate::gateway::{Callers, PeerProber, has_majority};
+use crate::gateway::{Callers, Gateway, PeerProber, has_majority};
 use crate::runtime::alarm::Alarms;
 use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::notices::Notices;
+use crate::runtime::status::StatusCell;
 
 /// The interval between observations.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// A leader whose appends time out gives way once it has committed nothing for this many append timeouts.
+/// A leader whose appends fail gives way once it has committed nothing for this many append timeouts.
 const STALL_APPENDS: u32 = 5;
 
 /// What the actor observes and acts on.
 pub(crate) struct Sources {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
+    pub(crate) gateway: Gateway,
+    pub(crate) status_cell: StatusCell,
     pub(crate) prober: Arc<PeerProber>,
     pub(crate) callers: Callers,
     pub(crate) disk_watchdog: DiskWatchdog,
@@ -47,6 +53,10 @@ pub(crate) struct Leadership {
     started: Instant,
     state: State,
     running: Option<SpawnHandle>,
+    /// The voters that have yet to say how far they have applied the log.
+    asked: BTreeSet<NodeId>,
+    /// Their answers since the last observation.
+    reports: BTreeMap<NodeId, u64>,
     signing: Signing,
     logged: LoggedRefusals,
 }
@@ -93,6 +103,8 @@ impl Leadership {
             started: Instant::now(),
             state: State::default(),
             running: None,
+            asked: BTreeSet::new(),
+            reports: BTreeMap::new(),
             signing: Signing::default(),
             logged: LoggedRefusals::default(),
         }
@@ -101,25 +113,57 @@ impl Leadership {
     /// Observes, decides and acts. `outcome` is that of the attempt which has just ended.
     fn step(&mut self, outcome: Option<Outcome>, ctx: &mut Context<Self>) {
         let status = self.sources.replica.status();
-        let observation = self.observe(&status, outcome);
+        let failing = self.sources.replica.failing_voters(&status);
+        let observation = self.observe(&status, &failing, outcome);
 
         let state = std::mem::take(&mut self.state);
         let (state, decision) = policy::decide(state, &observation, self.limits, self.started.elapsed());
         self.state = state;
 
-        self.update_notices(status.id, &decision.faults);
+        notices::update(&self.sources.notices, status.id, &decision, &failing);
+        self.sources.replica.set_candidacy(decision.candidacy);
+        self.sources
+            .replica
+            .interrupt_heartbeats(decision.interrupts_heartbeats);
+        if decision.asks_voters {
+            self.ask_voters(&status, ctx);
+        }
         if let Some(reason) = decision.attempt {
-            self.start_attempt(status.term, reason, ctx);
+            self.start_attempt(status.term, reason, decision.quicker_voters, ctx);
         }
     }
 
-    fn start_attempt(&mut self, term: u64, reason: Reason, ctx: &mut Context<Self>) {
+    /// Asks each other voter how far it has applied the log, unless its last answer is outstanding.
+    fn ask_voters(&mut self, status: &Status, ctx: &mut Context<Self>) {
+        for &voter in status.voters.iter().flatten() {
+            if voter == status.id || !self.asked.insert(voter) {
+                continue;
+            }
+
+            let gateway = self.sources.gateway.clone();
+            let question = fut::wrap_future(async move { gateway.ask_applied(voter).await });
+            ctx.spawn(question.map(move |answer, this: &mut Self, _| {
+                this.asked.remove(&voter);
+                if let Some(applied) = answer {
+                    this.reports.insert(voter, applied);
+                }
+            }));
+        }
+    }
+
+    fn start_attempt(
+        &mut self,
+        term: u64,
+        reason: Reason,
+        quicker_voters: Vec<QuickerVoter>,
+        ctx: &mut Context<Self>,
+    ) {
         // Cancel first, so that the policy never takes an old attempt's outcome for the new one's.
         if let Some(interrupted) = self.running.take() {
             ctx.cancel_future(interrupted);
         }
 
-        let attempt = fut::wrap_future(attempt::run(self.sources.replica.clone(), reason));
+        let attempt = fut::wrap_future(attempt::run(self.sources.replica.clone(), reason, quicker_voters));
         let attempt = attempt.map(move |result, this: &mut Self, ctx| {
             // Clear the handle before the step, which may start the next attempt.
             this.running = None;
@@ -129,7 +173,7 @@ impl Leadership {
         self.running = Some(ctx.spawn(attempt));
     }
 
-    fn observe(&mut self, status: &Status, outcome: Option<Outcome>) -> Observation {
+    fn observe(&mut self, status: &Status, failing: &FailingVoters, outcome: Option<Outcome>) -> Observation {
         let callers = self.sources.callers.within(self.limits.reconnect);
         let prober = &self.sources.prober;
         let linked = self_and_peers(status, |node| {
@@ -144,19 +188,35 @@ impl Leadership {
         let has_other_voters = status.voters.iter().flatten().any(|voter| *voter != status.id);
         let leads = status.role == Role::Leader && has_other_voters;
 
+        let live_leader = self.sources.replica.live_leader();
+
         Observation {
             term: status.term,
             leads,
             follows: status.leader.is_some_and(|leader| leader != status.id),
+            hears_leader: live_leader.is_some_and(|leader| leader != status.id),
+            applied_term: self.sources.status_cell.applied_term(),
+            applying: self.observe_applying(status),
             has_alarm: self.sources.alarms.raised(),
             is_disk_hung: self.sources.disk_watchdog.is_hung(),
             is_uncalled: leads && self.is_uncalled(status, &callers),
-            has_timeouts: self.has_timeouts(status),
+            has_failed_appends: self.has_failed_appends(status, failing),
+            is_majority_undiallable: is_majority(status, &failing.undiallable),
             first_uncommitted: first_uncommitted(status),
             unlinked,
             has_signers: self.signing.has_signers,
             first_uncertified: self.signing.first_uncertified,
             outcome,
+        }
+    }
+
+    fn observe_applying(&mut self, status: &Status) -> Applying {
+        // Raft reports whole batches only, while the other voters report single entries.
+        let in_ledger = self.sources.status_cell.get().applied;
+        Applying {
+            committed: status.committed.unwrap_or(0),
+            applied: status.applied.unwrap_or(0).max(in_ledger),
+            reports: std::mem::take(&mut self.reports),
         }
     }
 
@@ -185,49 +245,23 @@ impl Leadership {
         is_majority(status, &answering)
     }
 
-    /// Whether appends to some voter time out, and the remaining reachable voters are no majority.
-    fn has_timeouts(&self, status: &Status) -> bool {
-        let timed_out = self.sources.replica.timed_out_members(status.term);
-        let mut voters = status.voters.iter().flatten();
-        if !voters.any(|voter| timed_out.contains(voter)) {
+    /// Whether appends to some voter fail, and the remaining reachable voters are no majority.
+    fn has_failed_appends(&self, status: &Status, failing: &FailingVoters) -> bool {
+        let failed = &failing.undiallable | &failing.losing_entries;
+        if failed.is_empty() {
             return false;
         }
 
         let prober = &self.sources.prober;
         let remaining = self_and_peers(status, |node| {
-            !timed_out.contains(&node) && !prober.is_unreachable(node)
+            !failed.contains(&node) && !prober.is_unreachable(node)
         });
         !is_majority(status, &remaining)
     }
 
-    /// Keeps a notice for each fault of the network, which nothing else would name while this node has to stay the leader.
-    fn update_notices(&self, node: NodeId, faults: &[Reason]) {
-        let undiallable = faults.contains(&Reason::Undiallable).then(|| {
-            format!(
-                "no majority can connect to the peer address of node {node}, which leads until another node can win an election. Check \
-                 its firewall, port forwarding and DNS name"
-            )
-        });
-        let stalled = faults.contains(&Reason::Stalled).then(|| {
-            format!(
-                "the log entries of node {node} time out before a majority has them. It leads until the others can elect a leader \
-                 without it. Check the MTU of the network between them, and their disks"
-            )
-        });
-
-        self.sources.notices.set("undiallable", undiallable);
-        self.sources.notices.set("stalled", stalled);
-    }
-
     /// Logs the result of an attempt.
     fn conclude(&mut self, term: u64, why: Reason, result: Option<Result<NodeId, ChangeError>>) -> Outcome {
-        let reason = match why {
-            Reason::Stalled => "its log entries reach no majority",
-            Reason::Alarm => "it has raised an alarm",
-            Reason::HungDisk => "its disk hangs",
-            Reason::Undiallable => "no majority can connect to it",
-            Reason::Links => "another node has more links",
-        };
+        let reason = notices::describe(why);
 
         match result {
             // This node may not hear of its successor, or be unable to store its vote.

@@ -4,13 +4,17 @@
 //!
 //! The replica checks every successor. It refuses one with an alarm or a hung disk, and replaces an undiallable leader only by a node
 //! that a majority can dial, so none of these faults is passed on. A handover for [`Reason::Links`] raises a rank. A handover can
-//! also fail, which is paced here by counts that outlast terms. No check foresees that a successor is [`Reason::Stalled`] too, so if
-//! the whole network loses large packets, each leader gives way in turn after [`Limits::stall`].
+//! also fail, which is paced here by counts that outlast terms. No check foresees that a successor is [`Reason::Stalled`] too, so a
+//! node that gave way stays out until some leader has committed an entry. The nodes behind one faulty path then lead at most once each.
+//! Only if the whole network loses large packets does each leader give way in turn, after [`Limits::stall`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ledger::NodeId;
+use raft::Candidacy;
+
+use super::lag::{Applying, Lag, QuickerVoter};
 
 /// How long a hung disk has been reported before the leader hands over. That lets the requests in flight finish: the node can't store
 /// its vote for a successor, so it won't learn their outcomes later.
@@ -19,6 +23,13 @@ const HUNG_GRACE: Duration = Duration::from_millis(500);
 const RETRY: Duration = Duration::from_millis(500);
 /// The first and the longest pause after a leader with a fault has handed over, and was elected again.
 const AFTER_FAULT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(4));
+
+/// The most stall periods for which a node withdraws. Its own fault may have ended, and a stalled leader may have no other successor.
+const MAX_WITHDRAWN_STALLS: u32 = 6;
+/// How long a node that lagged as the leader must keep up before it accepts a handover.
+const PROBATION: Duration = Duration::from_secs(20);
+/// How long a node says why it gave way. Its fault may not show while it follows.
+const EXPLAIN_FOR: Duration = Duration::from_secs(600);
 
 /// How long a node lacks a link before it looks for a successor, if it leads. Restarts and short outages cause no election.
 const FIRST_SEARCH: Duration = Duration::from_secs(10);
@@ -42,16 +53,19 @@ pub(super) enum Reason {
     /// It reaches a majority, but no majority can call it. Raft needs only the leader's connections, so it would stay in office while no
     /// follower could forward a request.
     Undiallable,
+    /// It applies committed entries much later than another voter. It answers requests only once it has applied them.
+    Lagging,
     /// It lacks a link that another voter may have. Nodes don't relay.
     Links,
 }
 
 impl Reason {
-    pub(super) const FAULTS: [Reason; 4] = [
+    pub(super) const FAULTS: [Reason; 5] = [
         Reason::Stalled,
         Reason::Alarm,
         Reason::HungDisk,
         Reason::Undiallable,
+        Reason::Lagging,
     ];
 }
 
@@ -67,7 +81,7 @@ pub(super) enum Outcome {
 /// The times that depend on the cluster's timing.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
-    /// How long nothing is committed before a leader whose appends time out gives way. Certification counts as stopped once a block
+    /// How long nothing is committed before a leader whose appends fail gives way. Certification counts as stopped once a block
     /// has waited this long while no other was certified.
     pub(super) stall: Duration,
     /// How long followers may need to call again after a start, a pause or a partition.
@@ -81,12 +95,19 @@ pub(super) struct Observation {
     /// Whether this node leads, and there is another voter.
     pub(super) leads: bool,
     pub(super) follows: bool,
+    /// Whether another node's heartbeats arrive.
+    pub(super) hears_leader: bool,
+    /// The term of the last applied entry.
+    pub(super) applied_term: u64,
+    pub(super) applying: Applying,
     pub(super) has_alarm: bool,
     pub(super) is_disk_hung: bool,
     /// Whether a majority has answered recently, but no majority has called.
     pub(super) is_uncalled: bool,
-    /// Whether appends have timed out repeatedly, and the voters that remain are no majority.
-    pub(super) has_timeouts: bool,
+    /// Whether appends time out, break off or get no connection, and the voters that remain are no majority.
+    pub(super) has_failed_appends: bool,
+    /// Whether the voters that this node can't connect to are a majority. They may be able to elect a leader, but can't be asked to.
+    pub(super) is_majority_undiallable: bool,
     /// The index of the first entry that isn't committed yet.
     pub(super) first_uncommitted: Option<u64>,
     /// The members that this node can't call, or that don't call it.
@@ -106,6 +127,15 @@ pub(super) struct Decision {
     pub(super) faults: Vec<Reason>,
     /// The attempt to begin. It replaces a running one.
     pub(super) attempt: Option<Reason>,
+    /// The possible successors for [`Reason::Lagging`].
+    pub(super) quicker_voters: Vec<QuickerVoter>,
+    /// Whether to ask the other voters how far they have applied the log.
+    pub(super) asks_voters: bool,
+    /// Whether to leave gaps in the heartbeats, in which the others can hold an election.
+    pub(super) interrupts_heartbeats: bool,
+    pub(super) candidacy: Candidacy,
+    /// Why this node has recently given way, if that was for a lack of progress.
+    pub(super) gave_way: Option<Reason>,
 }
 
 /// What [`decide`] remembers. Times are counted from any fixed moment.
@@ -115,12 +145,14 @@ pub(super) struct State {
     uncertified: Since<u64>,
     hung: Since<()>,
     uncalled: Since<()>,
+    lag: Lag,
+    gave_way: Option<GaveWay>,
     /// The running attempt, and the term in which it began.
     running: Option<(Reason, u64)>,
     /// The last term in which this node resigned. It may seem to lead on in it, if it can't hear or store its successor's vote.
     resigned_in: Option<u64>,
     /// For each of [`Reason::FAULTS`], when it may be tried again.
-    retry_at: [Duration; 4],
+    retry_at: [Duration; Reason::FAULTS.len()],
     /// The resignations for a fault since this node last followed another.
     fault_handovers: Backoff,
     links: Links,
@@ -134,12 +166,16 @@ pub(super) fn decide(
     now: Duration,
 ) -> (State, Decision) {
     state.observe(seen, now);
+    state.review_candidacy(seen, limits, now);
+
+    let quicker_voters = state.lag.quicker_voters(now);
     let in_office = seen.leads && state.resigned_in != Some(seen.term);
     let has_lasted = |reason: &Reason| match reason {
-        Reason::Stalled => seen.has_timeouts && state.uncommitted.has_lasted(limits.stall, now),
+        Reason::Stalled => seen.has_failed_appends && state.uncommitted.has_lasted(limits.stall, now),
         Reason::Alarm => seen.has_alarm,
         Reason::HungDisk => state.hung.has_lasted(HUNG_GRACE, now),
         Reason::Undiallable => state.uncalled.has_lasted(limits.reconnect, now),
+        Reason::Lagging => !quicker_voters.is_empty(),
         Reason::Links => false,
     };
     let mut faults = Vec::from_iter(Reason::FAULTS.into_iter().filter(has_lasted));
@@ -148,7 +184,7 @@ pub(super) fn decide(
     let running = state.running.map(|(reason, _)| reason);
     let attempt = if faults.is_empty() {
         let certifies = seen.has_signers && !state.uncertified.has_lasted(limits.stall, now);
-        let is_sound = !(seen.has_timeouts || seen.is_disk_hung || seen.is_uncalled);
+        let is_sound = !(seen.has_failed_appends || seen.is_disk_hung || seen.is_uncalled);
         let is_due = in_office && is_sound && running.is_none() && state.links.is_due(certifies, now);
         is_due.then_some(Reason::Links)
     } else {
@@ -160,7 +196,18 @@ pub(super) fn decide(
         next.filter(|reason| is_free && now >= retry_at(reason))
     };
     state.running = attempt.map(|reason| (reason, seen.term)).or(state.running);
-    (state, Decision { faults, attempt })
+
+    let gave_way = state.gave_way.as_ref();
+    let decision = Decision {
+        asks_voters: in_office && state.lag.is_waiting(now),
+        interrupts_heartbeats: faults.contains(&Reason::Stalled) && seen.is_majority_undiallable,
+        candidacy: gave_way.map_or(Candidacy::Full, |gave_way| gave_way.candidacy),
+        gave_way: gave_way.map(|gave_way| gave_way.reason),
+        faults,
+        attempt,
+        quicker_voters,
+    };
+    (state, decision)
 }
 
 impl State {
@@ -172,11 +219,16 @@ impl State {
         self.hung.observe(seen.is_disk_hung.then_some(()), now);
         self.uncalled
             .observe((seen.leads && seen.is_uncalled).then_some(()), now);
+        self.lag.observe(&seen.applying, now);
+
         if let Some(outcome) = seen.outcome
             && let Some((reason, term)) = self.running.take()
         {
             let has_resigned = outcome == Outcome::Resigned;
-            self.resigned_in = has_resigned.then_some(term).or(self.resigned_in);
+            if has_resigned {
+                self.resigned_in = Some(term);
+                self.gave_way = GaveWay::after(reason, term, now);
+            }
             match reason {
                 Reason::Links => self.links.searched(has_resigned, now),
                 _ if has_resigned => self.fault_handovers.add(now),
@@ -187,6 +239,70 @@ impl State {
             self.fault_handovers = Backoff::default();
         }
         self.links.observe(&seen.unlinked, seen.term, now);
+    }
+
+    /// Lets a node that gave way lead again, once that is due.
+    fn review_candidacy(&mut self, seen: &Observation, limits: Limits, now: Duration) {
+        let Some(gave_way) = &mut self.gave_way else {
+            return;
+        };
+        gave_way
+            .leaderless
+            .observe((!seen.hears_leader).then_some(()), now);
+        gave_way
+            .keeps_up
+            .observe((!self.lag.is_waiting(now)).then_some(()), now);
+        if gave_way.may_return(seen, limits, now) {
+            gave_way.candidacy = Candidacy::Full;
+        }
+
+        let leads_again = seen.leads && seen.term > gave_way.term;
+        let is_past = gave_way.candidacy == Candidacy::Full && now >= gave_way.at + EXPLAIN_FOR;
+        if leads_again || is_past {
+            self.gave_way = None;
+        }
+    }
+}
+
+/// A resignation for a fault that the check of a successor can't see, so that the node itself must keep the leadership from returning.
+#[derive(Clone, Debug)]
+struct GaveWay {
+    reason: Reason,
+    term: u64,
+    at: Duration,
+    candidacy: Candidacy,
+    leaderless: Since<()>,
+    keeps_up: Since<()>,
+}
+
+impl GaveWay {
+    fn after(reason: Reason, term: u64, now: Duration) -> Option<GaveWay> {
+        let candidacy = match reason {
+            // Its log is the longest, so it would win elections too.
+            Reason::Stalled => Candidacy::Withdrawn,
+            // A slow leader is better than none.
+            Reason::Lagging => Candidacy::ElectionOnly,
+            Reason::Alarm | Reason::HungDisk | Reason::Undiallable | Reason::Links => return None,
+        };
+        Some(GaveWay {
+            reason,
+            term,
+            at: now,
+            candidacy,
+            leaderless: Since::default(),
+            keeps_up: Since::default(),
+        })
+    }
+
+    fn may_return(&self, seen: &Observation, limits: Limits, now: Duration) -> bool {
+        if self.reason == Reason::Lagging {
+            return self.keeps_up.has_lasted(PROBATION, now);
+        }
+
+        let has_successor_committed = seen.applied_term > self.term;
+        // If the others elect nobody, this node's log may be the only one that can win.
+        let is_needed = self.leaderless.has_lasted(limits.stall, now);
+        has_successor_committed || is_needed || now >= self.at + MAX_WITHDRAWN_STALLS * limits.stall
     }
 }
 

@@ -2,18 +2,22 @@
 
 use std::time::Duration;
 
-use super::policy::Reason::{Alarm, HungDisk, Links, Stalled, Undiallable};
-use super::policy::{Limits, Observation, Outcome, Reason, State, decide};
+use raft::Candidacy;
+
+use super::lag::Applying;
+use super::policy::Reason::{Alarm, HungDisk, Lagging, Links, Stalled, Undiallable};
+use super::policy::{Decision, Limits, Observation, Outcome, Reason, State, decide};
 
 const LIMITS: Limits = Limits {
     stall: Duration::from_secs(10),
     reconnect: Duration::from_secs(2),
 };
 /// Each reason, with the second in which it is first acted on.
-const DUE: [(Reason, u64); 5] = [
+const DUE: [(Reason, u64); 6] = [
     (Alarm, 0),
     (HungDisk, 1),
     (Undiallable, 2),
+    (Lagging, 5),
     (Stalled, 10),
     (Links, 10),
 ];
@@ -37,10 +41,15 @@ fn leader(reasons: &[Reason]) -> Observation {
         has_alarm: reasons.contains(&Alarm),
         is_disk_hung: reasons.contains(&HungDisk),
         is_uncalled: reasons.contains(&Undiallable),
-        has_timeouts: reasons.contains(&Stalled),
+        has_failed_appends: reasons.contains(&Stalled),
         first_uncommitted: reasons.contains(&Stalled).then_some(7),
         unlinked: reasons.contains(&Links).then_some(2).into_iter().collect(),
         has_signers: true,
+        applying: Applying {
+            committed: 6,
+            applied: if reasons.contains(&Lagging) { 5 } else { 6 },
+            reports: [(3, 6)].into(),
+        },
         ..Observation::default()
     }
 }
@@ -212,7 +221,7 @@ fn searches_begin_after_ten_seconds_and_back_off_until_the_term_changes() {
 }
 
 #[test]
-fn a_leader_gives_way_only_if_appends_time_out_and_nothing_is_committed() {
+fn a_leader_gives_way_only_if_appends_fail_and_nothing_is_committed() {
     let slow = |second: u64| Observation {
         first_uncommitted: Some(second / 9),
         ..leader(&[Stalled])
@@ -222,7 +231,7 @@ fn a_leader_gives_way_only_if_appends_time_out_and_nothing_is_committed() {
         ..leader(&[Stalled])
     };
     let sends_a_snapshot = |_| Observation {
-        has_timeouts: false,
+        has_failed_appends: false,
         ..leader(&[Stalled])
     };
     let keepers: [&dyn Fn(u64) -> Observation; 3] = [&slow, &idle, &sends_a_snapshot];
@@ -247,4 +256,168 @@ fn a_fault_interrupts_a_search_and_nothing_else_interrupts_an_attempt() {
             assert_eq!(made, [first, second][..1 + usize::from(interrupts)]);
         }
     }
+}
+
+/// The decision in each second. An attempt ends in the next second, with this outcome.
+fn decisions(seconds: u64, outcome: Outcome, seen_at: impl Fn(u64) -> Observation) -> Vec<Decision> {
+    let mut state = State::default();
+    let mut decisions: Vec<Decision> = Vec::new();
+    for second in 0..seconds {
+        let mut seen = seen_at(second);
+        if decisions.last().is_some_and(|last| last.attempt.is_some()) {
+            seen.outcome = Some(outcome);
+        }
+
+        let (next, decision) = decide(state, &seen, LIMITS, Duration::from_secs(second));
+        state = next;
+        decisions.push(decision);
+    }
+    decisions
+}
+
+/// The first and the last second whose decision passes a test.
+fn span(decisions: &[Decision], test: impl Fn(&Decision) -> bool) -> Option<(usize, usize)> {
+    Some((
+        decisions.iter().position(&test)?,
+        decisions.iter().rposition(&test)?,
+    ))
+}
+
+/// The decisions of a node that gives way for a reason, and from second 11 on sees what `change` makes of a follower's observation.
+fn after_giving_way(reason: Reason, change: fn(&mut Observation, u64)) -> Vec<Decision> {
+    decisions(700, Outcome::Resigned, |second| {
+        if second <= 10 {
+            return leader(&[reason]);
+        }
+
+        let mut seen = Observation {
+            term: 1,
+            follows: true,
+            hears_leader: true,
+            ..leader(&[])
+        };
+        seen.leads = false;
+        change(&mut seen, second);
+        seen
+    })
+}
+
+#[test]
+fn a_stalled_leader_withdraws_until_another_commits_or_none_is_elected() {
+    let withdrawn = |change: fn(&mut Observation, u64)| {
+        span(&after_giving_way(Stalled, change), |made| {
+            made.candidacy == Candidacy::Withdrawn
+        })
+    };
+
+    assert_eq!(
+        withdrawn(|seen, second| seen.applied_term = second / 35),
+        Some((11, 34))
+    );
+    assert_eq!(withdrawn(|seen, _| seen.hears_leader = false), Some((11, 20)));
+    assert_eq!(
+        withdrawn(|seen, second| seen.hears_leader = second < 25),
+        Some((11, 34))
+    );
+    // Elections between further stalled leaders don't add up, so only the upper limit ends this.
+    assert_eq!(
+        withdrawn(|seen, second| seen.hears_leader = second % 12 < 6),
+        Some((11, 70))
+    );
+}
+
+#[test]
+fn a_lagging_leader_accepts_no_handover_until_it_has_kept_up_for_a_while() {
+    let made = after_giving_way(Lagging, |seen, second| seen.applying.applied = 5 + second / 100);
+    assert_eq!(
+        span(&made, |made| made.candidacy == Candidacy::ElectionOnly),
+        Some((6, 119))
+    );
+}
+
+#[test]
+fn the_cause_is_named_for_ten_minutes_or_until_the_node_leads_again() {
+    let is_named = |made: &Decision| made.gave_way == Some(Stalled);
+    assert_eq!(
+        span(&after_giving_way(Stalled, |_, _| {}), is_named),
+        Some((11, 610))
+    );
+
+    let returns = after_giving_way(Stalled, |seen, second| seen.leads = second >= 30);
+    assert_eq!(span(&returns, is_named), Some((11, 29)));
+    assert_eq!(returns[30].candidacy, Candidacy::Full);
+}
+
+#[test]
+fn a_leader_without_a_successor_keeps_its_candidacy_and_interrupts_heartbeats_only_if_it_cannot_ask() {
+    for reasons in every_set_of_reasons() {
+        for is_majority_undiallable in [false, true] {
+            let made = decisions(30, Outcome::Stayed, |_| Observation {
+                is_majority_undiallable,
+                ..leader(&reasons)
+            });
+            let interrupts = is_majority_undiallable && reasons.contains(&Stalled);
+            assert_eq!(
+                span(&made, |made| made.interrupts_heartbeats),
+                interrupts.then_some((10, 29)),
+                "{reasons:?}"
+            );
+            assert!(made.iter().all(|made| made.candidacy == Candidacy::Full));
+        }
+    }
+}
+
+/// The decisions of a leader, given each second's committed index, its own applied index, and the one that node 2 reports.
+fn while_applying(indexes: impl Fn(u64) -> (u64, u64, u64)) -> Vec<Decision> {
+    decisions(60, Outcome::Resigned, |second| {
+        let (committed, applied, reported) = indexes(second);
+        let reports = [(2, reported), (3, applied)].into();
+        Observation {
+            applying: Applying {
+                committed,
+                applied,
+                reports,
+            },
+            ..leader(&[])
+        }
+    })
+}
+
+#[test]
+fn a_leader_lags_only_if_another_voter_is_five_seconds_earlier_and_twice_as_quick() {
+    for own_s in 0..40 {
+        for other_s in 0..40 {
+            let made = while_applying(|second| (1, u64::from(second >= own_s), u64::from(second >= other_s)));
+            let attempt = made.iter().find(|made| made.attempt == Some(Lagging));
+            let lags = own_s > other_s + 5 && own_s > 2 * other_s;
+            assert_eq!(
+                attempt.map(|made| Vec::from_iter(made.quicker_voters.iter().map(|voter| voter.node))),
+                lags.then(|| vec![2]),
+                "{own_s} s and {other_s} s"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_leader_that_applies_steadily_but_ever_later_hands_over() {
+    let made = while_applying(|second| (10 * second, 5 * second, 10 * second));
+    assert_eq!(span(&made, |made| made.attempt == Some(Lagging)), Some((13, 13)));
+}
+
+#[test]
+fn a_liar_does_not_depose_a_busy_leader_and_a_prompt_one_asks_nobody() {
+    let busy = while_applying(|second| (second + 4, second, u64::MAX));
+    assert!(busy.iter().all(|made| made.faults.is_empty()));
+    assert!(busy.iter().any(|made| made.asks_voters));
+
+    let prompt = while_applying(|second| (second + 1, second, u64::MAX));
+    assert!(prompt.iter().all(|made| *made == Decision::default()));
+}
+
+#[test]
+fn a_successor_may_have_a_slow_disk_once_it_is_fifteen_seconds_ahead() {
+    let made = decisions(30, Outcome::Stayed, |_| leader(&[Lagging]));
+    let is_far_behind = |made: &Decision| made.quicker_voters.iter().any(|voter| voter.is_far_ahead);
+    assert_eq!(span(&made, is_far_behind), Some((15, 29)));
 }

@@ -41,6 +41,8 @@ pub(super) async fn start(
     let leadership = Leadership::new(Sources {
         replica: replication.replica.clone(),
         ledger: Arc::clone(&state.ledger),
+        gateway: gateway.clone(),
+        status_cell: state.status_cell.clone(),
         prober,
         callers: replication.peers.callers.clone(),
         disk_watchdog: state.disk_watchdog.clone(),
