@@ -209,10 +209,16 @@ impl Lasting {
 
     /// How long after the last change, and how long after the last acknowledgement, all writes may fail.
     fn write_limits_ms(&self) -> (u64, u64) {
-        match self.current.situation.is_degraded() {
-            true => (self.scaled(DEGRADED_WRITES_MS), self.scaled(DEGRADED_SILENCE_MS)),
-            false => (self.scaled(WRITES_MS), SILENCE_MS),
+        let situation = &self.current.situation;
+        if !situation.is_degraded() {
+            return (self.scaled(WRITES_MS), SILENCE_MS);
         }
+
+        let stalled_ms = situation.stalled_leaders_ms();
+        (
+            self.scaled(DEGRADED_WRITES_MS.max(stalled_ms)),
+            self.scaled(DEGRADED_SILENCE_MS.max(stalled_ms)),
+        )
     }
 
     /// How long after the last change, and how long after its creation, a block may be uncertified. The later time applies.
@@ -443,6 +449,14 @@ mod tests {
                 assert_eq!(found, expected, "{write:?}");
             }
         }
+    }
+
+    #[test]
+    fn each_voter_that_loses_large_packets_may_lead_once() {
+        let faulty = [1, 2, 3].map(|node| (node, Condition::SmallMtu));
+        let limits_ms =
+            [1, 2, 3].map(|count| begun(Situation::with(7, &[], &faulty[..count])).write_limits_ms());
+        assert_eq!(limits_ms, [(30_000, 20_000), (30_000, 30_000), (45_000, 45_000)]);
     }
 
     #[test]

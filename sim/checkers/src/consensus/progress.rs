@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use crate::consensus::recovery::EQUAL_MS;
+use crate::consensus::situation::DEGRADED_WRITES_MS;
 use crate::history::{History, Outcome, Wait};
 use crate::wording::nodes;
 
@@ -21,7 +22,7 @@ pub const TRIED_MS: u64 = 5_000;
 ///   leadership transfer to a node that can't take over.
 /// - A lossy link may deliver nothing for 2 s before the connection is dropped, and the next connection may be no better.
 ///
-/// Clock skew and slow disks cost less than a second.
+/// Clock skew and occasional slow syncs cost less than a second.
 pub const WAITED_MS: u64 = EQUAL_MS - SETTLED_MS;
 
 /// How long a reading of another node's clock stays valid: 5 s from its arrival, plus up to 2 s in transit, plus a margin.
@@ -90,8 +91,8 @@ impl Ceiling {
     }
 }
 
-/// How long a leader must have been stable before its ledger time is compared with the clocks.
-const STABLE_LEADER_MS: u64 = 8_000;
+/// How long a new leader may need to read the clocks. Its ledger time is compared with them once the permitted lag has passed too.
+const NEW_LEADER_MS: u64 = 3_000;
 /// How far the ledger time may lag behind the clocks, because more recent requests may still be in flight.
 const LAG_MS: u64 = 5_000;
 /// How recent the last write must be for the check to apply. The ledger time advances only with writes.
@@ -111,6 +112,8 @@ pub struct Pace {
     reachable: VecDeque<(u64, u64)>,
     /// The ledger's state digest, and when it last changed.
     state: ([u8; 32], u64),
+    /// When a voter's disk was last seen to be slow.
+    slow_disk_ms: Option<u64>,
 }
 
 /// An observation of the current leader.
@@ -131,6 +134,20 @@ pub struct Leading {
 }
 
 impl Pace {
+    /// Records that a voter's disk is slow. A write may then take [`DEGRADED_WRITES_MS`] from its timestamp until it is applied.
+    #[doc(hidden)]
+    pub fn note_slow_disk(&mut self, at_ms: u64) {
+        self.slow_disk_ms = Some(at_ms);
+    }
+
+    /// How far the ledger time may lag. The writes that a slow disk has delayed get the usual time after it has recovered.
+    fn max_lag_ms(&self, at_ms: u64) -> u64 {
+        match self.slow_disk_ms {
+            Some(slow_ms) if at_ms <= slow_ms + LAG_MS => DEGRADED_WRITES_MS,
+            _ => LAG_MS,
+        }
+    }
+
     /// Checks the leader of a running, connected majority. Pass `None` while there is no such leader. Call it in chronological order.
     pub fn look(&mut self, at_ms: u64, leading: Option<Leading>) -> Option<String> {
         let Some(now) = leading else {
@@ -143,6 +160,7 @@ impl Pace {
                 since_ms: at_ms,
                 observed_ms: at_ms,
                 reached_ms: now.ledger_ms,
+                slow_disk_ms: self.slow_disk_ms,
                 ..Pace::default()
             };
         }
@@ -157,20 +175,22 @@ impl Pace {
         self.reached_ms = now.clock_ms.min(fastest).max(self.reached_ms);
         self.reachable
             .push_back((at_ms, now.clock_ms.min(self.reached_ms)));
+        let lag_ms = self.max_lag_ms(at_ms);
         while self
             .reachable
             .front()
-            .is_some_and(|(then, _)| then + LAG_MS < at_ms)
+            .is_some_and(|(then, _)| then + lag_ms < at_ms)
         {
             self.reachable.pop_front();
         }
         // A clock that was set back in the meantime lowers the bound.
         let lower_bound = self.reachable.iter().map(|(_, ms)| *ms).min()?;
-        let is_applicable = at_ms >= self.since_ms + STABLE_LEADER_MS && at_ms <= self.state.1 + FRESH_MS;
+        let is_applicable =
+            at_ms >= self.since_ms + NEW_LEADER_MS + lag_ms && at_ms <= self.state.1 + FRESH_MS;
         (is_applicable && now.ledger_ms < lower_bound).then(|| {
             self.leader = None;
             format!(
-                "n{} has led since {} ms and a majority's clocks read {lower_bound} ms {LAG_MS} ms ago, but its ledger time after a write is {} ms",
+                "n{} has led since {} ms and a majority's clocks read {lower_bound} ms {lag_ms} ms ago, but its ledger time after a write is {} ms",
                 now.node, self.since_ms, now.ledger_ms
             )
         })
@@ -193,6 +213,8 @@ pub struct Period {
 pub struct Stability {
     current: Option<(u64, Vec<u64>)>,
     periods: Vec<Period>,
+    /// When a voter's disk was slow. A time that hasn't ended lasts until `u64::MAX`.
+    slow_disks: Vec<Range<u64>>,
 }
 
 impl Stability {
@@ -204,6 +226,31 @@ impl Stability {
             self.end(at_ms);
             self.current = majority.map(|nodes| (at_ms, nodes.to_vec()));
         }
+    }
+
+    /// Records whether a voter's disk is slow. Call it at least on every change, in chronological order.
+    #[doc(hidden)]
+    pub fn look_at_disks(&mut self, at_ms: u64, is_slow: bool) {
+        let current = self.slow_disks.last_mut().filter(|slow| slow.end == u64::MAX);
+        match current {
+            Some(slow) if !is_slow => slow.end = at_ms,
+            None if is_slow => self.slow_disks.push(at_ms..u64::MAX),
+            _ => {}
+        }
+    }
+
+    /// The parts of `within` in which no voter's disk was slow.
+    fn with_quick_disks(&self, within: Range<u64>) -> Vec<Range<u64>> {
+        let mut parts = Vec::new();
+        let mut from_ms = within.start;
+        for slow in &self.slow_disks {
+            parts.push(from_ms..slow.start.min(within.end));
+            from_ms = from_ms.max(slow.end);
+        }
+        parts.push(from_ms..within.end);
+
+        parts.retain(|part| !part.is_empty());
+        parts
     }
 
     /// Ends the current period.
@@ -273,7 +320,7 @@ pub(crate) fn acknowledged(history: &History, stability: &Stability) -> u64 {
 }
 
 /// Checks that a serving majority keeps acknowledging writes once it has been stable for [`SETTLED_MS`]. Some write must be acknowledged
-/// before clients have waited at its nodes for a total of [`WAITED_MS`].
+/// before clients have waited at its nodes for a total of [`WAITED_MS`], or of [`DEGRADED_WRITES_MS`] while a voter's disk is slow.
 pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
     let writes = history
         .operations
@@ -290,9 +337,14 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
             .iter()
             .copied()
             .filter(|at| (settled..period.until_ms).contains(at));
+        let is_too_long = |gap: Range<u64>| {
+            let waited_ms = |part| waited(&waits, &period.nodes, part);
+            let mut quick_parts = serving.with_quick_disks(gap.clone()).into_iter();
+            waited_ms(gap) >= DEGRADED_WRITES_MS || quick_parts.any(|part| waited_ms(part) >= WAITED_MS)
+        };
         let mut from = settled;
         for to in within.chain([period.until_ms]) {
-            if from + WAITED_MS <= to && waited(&waits, &period.nodes, from..to) >= WAITED_MS {
+            if from + WAITED_MS <= to && is_too_long(from..to) {
                 violations.push((
                     to,
                     format!(
@@ -341,6 +393,68 @@ mod tests {
         assert_eq!(stability.majority(), [2, 3]);
         stability.look(2_000, None);
         assert_eq!(stability.majority(), [] as [u64; 0]);
+    }
+
+    #[test]
+    fn ledger_time_may_lag_by_thirty_seconds_only_while_a_disk_is_slow() {
+        // The ledger's time stops at 20 s, until it lags by this much.
+        let first_violation_ms = |lag_ms: u64, slow: Range<u64>| {
+            let mut pace = Pace::default();
+            for second in 0..100 {
+                let at_ms = u64::from(second) * 1_000;
+                if slow.contains(&at_ms) {
+                    pace.note_slow_disk(at_ms);
+                }
+                let leading = Leading {
+                    node: 1,
+                    term: 1,
+                    clock_ms: at_ms,
+                    may_jump: true,
+                    ledger_ms: at_ms.min(20_000).max(at_ms.saturating_sub(lag_ms)),
+                    state: [second; 32],
+                };
+                if pace.look(at_ms, Some(leading)).is_some() {
+                    return Some(at_ms);
+                }
+            }
+            None
+        };
+
+        assert_eq!(first_violation_ms(30_000, 20_000..100_000), None);
+        assert_eq!(first_violation_ms(30_001, 20_000..100_000), Some(51_000));
+        assert_eq!(first_violation_ms(16_000, 20_000..60_000), Some(65_000));
+        assert_eq!(first_violation_ms(16_000, 0..10_000), Some(26_000));
+    }
+
+    #[test]
+    fn clients_may_wait_for_thirty_seconds_only_while_a_disk_is_slow() {
+        for (until_ms, slow, violations) in [
+            (34_999, 0..99_000, 0),
+            (35_000, 0..99_000, 1),
+            (29_999, 14_999..20_000, 0),
+            (30_000, 14_999..20_000, 1),
+            (29_999, 15_000..20_000, 1),
+            (15_000, 0..1_000, 1),
+            (15_000, 40_000..50_000, 1),
+        ] {
+            let mut serving = Stability::default();
+            serving.look(0, Some(&[1, 2]));
+            serving.look_at_disks(slow.start, true);
+            serving.look_at_disks(slow.end, false);
+            serving.end(until_ms);
+
+            let mut history = History::default();
+            history.waits.push(Wait {
+                node: 1,
+                since_ms: 0,
+                until_ms,
+            });
+            assert_eq!(
+                steady(&history, &serving).len(),
+                violations,
+                "{until_ms}, {slow:?}"
+            );
+        }
     }
 
     #[test]

@@ -8,6 +8,8 @@ use crate::oracle::book::quorum;
 pub const WRITES_MS: u64 = 15_000;
 /// The same while a voter is [`Condition::Slow`] or [`Condition::SmallMtu`].
 pub const DEGRADED_WRITES_MS: u64 = 30_000;
+/// How long it may take to replace one leader that is [`Condition::SmallMtu`].
+const STALLED_LEADER_MS: u64 = 15_000;
 /// The longest sync with which writes are promised.
 pub const MAX_SYNC_MS: u64 = 1_000;
 /// The largest number of voters among which leadership finds its way to a signing quorum.
@@ -83,6 +85,12 @@ impl Situation {
     pub(super) fn is_degraded(&self) -> bool {
         let mut conditions = self.voters.values();
         conditions.any(|is| matches!(is, Condition::Slow | Condition::SmallMtu))
+    }
+
+    /// How long the voters that lose large packets may lead, one after the other.
+    pub(super) fn stalled_leaders_ms(&self) -> u64 {
+        let stalled = self.voters.values().filter(|is| **is == Condition::SmallMtu);
+        stalled.count() as u64 * STALLED_LEADER_MS
     }
 
     /// Whether writes are promised.

@@ -548,6 +548,8 @@ impl Observer {
         let serving = self.serving.after(self.grace_ms, now, majority(&awake));
         self.watch.stability.look(now, stable.as_deref());
         self.watch.serving.look(now, serving.as_deref());
+        let has_slow_voter = self.has_slow_voter(world);
+        self.watch.serving.look_at_disks(now, has_slow_voter);
         self.count_stale_voters(cluster_view, status, running().map(Host::id));
         // A sole voter commits without peers, even with an incompatible build.
         let sole_voter = self.configs.iter().any(|config| config.len() == 1);
@@ -628,14 +630,19 @@ impl Observer {
         );
         self.watch.complain(now, "time", violation);
         let leading = self.leading(cluster_view, statuses, clocks);
-        // If all of its syncs are slow, a leader may wait many seconds for its archive before it applies an entry with the right time.
-        let is_prompt = |leading: &Leading| {
-            let mut hosts = world.nodes().iter();
-            hosts
-                .any(|host| host.id() == leading.node && host.disk().faults().slow_sync != PerMillion::ALWAYS)
-        };
-        let violation = self.pace.look(now, leading.filter(is_prompt));
+        if self.has_slow_voter(world) {
+            self.pace.note_slow_disk(now);
+        }
+        let violation = self.pace.look(now, leading);
         self.watch.complain(now, "time", violation);
+    }
+
+    /// Whether every sync of some running voter is slow.
+    fn has_slow_voter(&self, world: &World) -> bool {
+        world.nodes().iter().any(|host| {
+            let votes = self.configs.iter().any(|voters| voters.contains(&host.id()));
+            votes && host.is_running() && host.disk().faults().slow_sync == PerMillion::ALWAYS
+        })
     }
 
     /// The leader, if it has no alarm and belongs to a running, fully connected majority.
