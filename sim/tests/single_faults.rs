@@ -45,6 +45,9 @@ fn fields(name: &str) -> Vec<String> {
         "packet-loss" => on_leader("by", &["0.0001%", "50%"]),
         "bandwidth" => on_leader("by", &["18446744073Gbit/s", "1kbit/s"]),
         "mtu" => on_leader("by", &["1499 bytes", "256 bytes"]),
+        "tunnel-mtu" => [1499, 256]
+            .map(|bytes| format!("nodes = ['leader']\nby = '{bytes} bytes'"))
+            .into(),
         _ => only("node = 'leader'"),
     }
 }

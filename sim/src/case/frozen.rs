@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use checkers::consensus::situation::MAX_SYNC_MS;
 
 use super::RunSpec;
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Fault, LineProperty, tunnel};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were under way.
@@ -17,8 +17,10 @@ const MIN_DURATION_MS: u64 = 10_000;
 const KEEPS_ALL: PerMillion = PerMillion::percent(10);
 /// The share of the other seeds in which lossy links and slow reads end. These affect every node, and weaken or void the promises.
 const SMOOTHS: PerMillion = PerMillion::percent(85);
-/// The share of the seeds without a lastingly faulty node that cut links for the phase, because partial partitions are rare otherwise.
+/// The share of the seeds that cut links for the phase, because partial partitions are rare otherwise.
 const CUTS_LINKS: PerMillion = PerMillion::percent(50);
+/// The share of the other seeds in which a minority stands behind a tunnel with a small MTU, if the cluster is large enough.
+const HAS_TUNNEL: PerMillion = PerMillion::percent(40);
 
 impl RunSpec {
     /// Keeps faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Most seeds keep only
@@ -44,12 +46,17 @@ impl RunSpec {
                 *ms = from_ms + FROZEN_MS - *at_ms;
             }
         }
-        if self.nodes >= 3 && (keeps_all || lasting.is_none()) && rng.chance(CUTS_LINKS) {
+        if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
             let mut links =
                 Vec::from_iter((1..=self.nodes).flat_map(|b| (1..b).map(move |a| Fault::Cut(a, b))));
             rng.shuffle(&mut links);
             links.truncate(rng.within(1..=self.nodes - 1) as usize);
             first_steps.extend(links);
+        } else if let Some(faulty) = faulty
+            && self.nodes >= tunnel::MIN_NODES
+            && rng.chance(HAS_TUNNEL)
+        {
+            first_steps.extend(tunnel::draw(rng, self.nodes, faulty));
         }
         first_steps.extend((!keeps_all && rng.chance(SMOOTHS)).then_some(Fault::Smooth));
         let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
@@ -131,6 +138,7 @@ mod tests {
     #[test]
     fn no_fault_begins_or_is_ended_in_the_frozen_phase_and_the_case_round_trips() {
         let (mut with_cuts, mut healed, mut smooth) = (0, 0, 0);
+        let mut tunnels = 0;
         for seed in 0..50 {
             let before = RunSpec::of_seed(seed, RunSpec::founders(seed), 30_000);
             let case = before.clone().with_frozen_phase();
@@ -145,11 +153,22 @@ mod tests {
             assert_eq!(steps.len(), before.plan().steps.len() + added, "seed {seed}");
             let is_cut = |(at_ms, fault): &(u64, Fault)| *at_ms == 30_000 && matches!(fault, Fault::Cut(..));
             with_cuts += usize::from(steps.iter().any(is_cut));
+            for (_, fault) in &steps {
+                if let Fault::TunnelMtu(site, _) = fault {
+                    assert!(
+                        site.len() >= 2 && 2 * (site.len() as u64) < case.nodes,
+                        "seed {seed}"
+                    );
+                    tunnels += 1;
+                }
+            }
             healed += usize::from(steps.contains(&(30_000, Fault::Heal)));
             smooth += usize::from(steps.contains(&(30_000, Fault::Smooth)));
             assert_eq!(RunSpec::parse("case.toml", &case.to_toml()), Ok(case));
         }
-        assert!((3..25).contains(&with_cuts), "{with_cuts}");
+        // At least a third of the seeds must test a lasting partial partition.
+        assert!((17..35).contains(&with_cuts), "{with_cuts}");
+        assert!((4..15).contains(&tunnels), "{tunnels}");
         assert!((35..50).contains(&healed), "{healed}");
         assert!((30..healed).contains(&smooth), "{smooth}");
     }

@@ -19,7 +19,9 @@ impl Fault {
         let resolve = |node: u64| if node == LEADER { leader } else { node };
         let mut fault = self.clone();
         match &mut fault {
-            Fault::Partition(side) => *side = side.iter().copied().map(resolve).collect(),
+            Fault::Partition(side) | Fault::TunnelMtu(side, _) => {
+                *side = side.iter().copied().map(resolve).collect()
+            }
             Fault::OneWay(a, b)
             | Fault::Link(a, b, _)
             | Fault::Cut(a, b)

@@ -12,6 +12,7 @@ mod sites;
 pub(crate) mod spans;
 pub mod syntax;
 pub mod timeline;
+pub(crate) mod tunnel;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -167,6 +168,8 @@ pub enum Fault {
     ZeroLogEnd(u64),
     /// Every link between nodes becomes good and every read of a disk instant, whatever a rough world began with.
     Smooth,
+    /// Packets above this many bytes are lost between these nodes and the rest, in both directions. It ends as a partition does.
+    TunnelMtu(BTreeSet<u64>, u64),
 }
 
 /// A kind of durable file.
@@ -331,6 +334,9 @@ impl fmt::Display for Fault {
                 "n{node} is killed and its newest file in {}/ shortened",
                 file.dir()
             ),
+            Fault::TunnelMtu(side, bytes) => {
+                write!(f, "the MTU between {} and the rest is {bytes} bytes", list(side))
+            }
             Fault::Heal => f.write_str("all partitions heal"),
             Fault::Smooth => f.write_str("all links become good, and all disks read at once"),
             Fault::Ends(cut) => write!(f, "ends: {cut}"),

@@ -132,7 +132,9 @@ impl Timeline {
     /// When the last fault ended that could keep a node from following the others, apart from its being down. 0 if there was none.
     pub(crate) fn hindered_until_ms(&self, node: u64) -> u64 {
         let hinders = |fault: &Fault| match fault {
-            Fault::Ring | Fault::Shatter | Fault::Bridge(_) | Fault::HangLeader(_) => true,
+            Fault::Ring | Fault::Shatter | Fault::Bridge(_) | Fault::HangLeader(_) | Fault::TunnelMtu(..) => {
+                true
+            }
             Fault::Clock(..) => false,
             _ => fault.undone_by().is_some() && fault.nodes().contains(&node),
         };

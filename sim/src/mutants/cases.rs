@@ -48,6 +48,8 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("scenarios/undiallable-leader", &["undiallable-leader-stays"]),
     ("scenarios/election-among-slow-disks", &["slow-votes-dropped"]),
     ("scenarios/leader-behind-a-small-mtu", &["stalled-leader-stays"]),
+    ("scenarios/two-sites-and-a-small-mtu", &["stalled-leader-returns"]),
+    ("scenarios/leader-applies-slowly", &["lagging-leader-stays"]),
     ("scenarios/no-successor-can-win", &["handover-to-a-loser"]),
     ("scenarios/transfer-to-a-dead-node", &["handover-to-a-dead-node"]),
     ("scenarios/one-link-to-the-leader", &["unlinked-leader-stays"]),

@@ -84,6 +84,8 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(0, "slow-votes-dropped", &["majority progress"], "a candidate stops waiting for a vote before a slow disk has stored it"),
     mutant(0, "elections-overtaken", &[EXPECTATION, "majority progress"], "nodes begin a new election while slow disks still store the votes of the last"),
     mutant(0, "stalled-leader-stays", &["majority progress"], "a leader whose entries are lost keeps sending heartbeats"),
+    mutant(0, "stalled-leader-returns", &[EXPECTATION, "majority progress"], "a leader that gave way takes over again from a neighbour with the same fault"),
+    mutant(0, "lagging-leader-stays", &[EXPECTATION, "majority progress"], "a leader that applies entries much later than its followers keeps leading"),
     mutant(0, "broken-link-unnamed", &[EXPECTATION], "a follower takes a broken link to the leader for a lost majority"),
     mutant(0, "wan-timed-as-lan", &[EXPECTATION], "distant sites use the timeouts of a local network"),
     mutant(1, "snapshot-without-nonces", &["replay"], "a snapshot omits the nonce table"),

@@ -513,7 +513,7 @@ impl Shrinker<'_> {
 fn fit_to_cluster(fault: &mut Fault, nodes: u64, joiners: &BTreeSet<u64>) -> bool {
     let exists = |node: &u64| *node <= nodes || joiners.contains(node);
     match fault {
-        Fault::Partition(side) => {
+        Fault::Partition(side) | Fault::TunnelMtu(side, _) => {
             side.retain(exists);
             !side.is_empty() && u64::try_from(side.len()).is_ok_and(|n| n < nodes)
         }

@@ -31,6 +31,7 @@ pub use self::handle::NetHandle;
 use self::lines::Lines;
 use self::link::Link;
 pub use self::link::{Quality, draw_quality};
+pub(crate) use self::mtu::Tunnel;
 use crate::faults::LineProperty;
 use crate::support::rng::Rng;
 use crate::support::trace;
@@ -70,6 +71,7 @@ struct NetState {
     held: BTreeMap<(IpAddr, IpAddr), Vec<(u64, Packet)>>,
     /// By connection and receiving end: a packet that is too large for its path, and those that wait behind it.
     oversized: BTreeMap<(ConnId, usize), Vec<Packet>>,
+    tunnels: Vec<Tunnel>,
     next_packet: u64,
     /// Wakers to call after the lock on this state is released.
     wake: Vec<Waker>,
@@ -191,6 +193,7 @@ impl SimNet {
             cuts_version: 0,
             held: BTreeMap::new(),
             oversized: BTreeMap::new(),
+            tunnels: Vec::new(),
             next_packet: 0,
             wake: Vec::new(),
             segments: 0,

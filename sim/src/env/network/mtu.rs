@@ -11,10 +11,43 @@ use crate::faults::LineProperty;
 /// A larger write leaves as several packets of this size, so a higher limit loses nothing.
 const FULL_PACKET_BYTES: u64 = 1_500;
 
+/// A path with a small MTU between two groups of nodes.
+pub(crate) struct Tunnel {
+    pub(crate) near: Vec<IpAddr>,
+    pub(crate) far: Vec<IpAddr>,
+    pub(crate) mtu_bytes: u64,
+}
+
+impl Tunnel {
+    fn drops(&self, ends: [IpAddr; 2], bytes: u64) -> bool {
+        let has_end = |side: &[IpAddr]| ends.iter().any(|end| side.contains(end));
+        bytes > self.mtu_bytes && has_end(&self.near) && has_end(&self.far)
+    }
+
+    fn smaller_side(&self) -> &[IpAddr] {
+        if self.near.len() <= self.far.len() {
+            &self.near
+        } else {
+            &self.far
+        }
+    }
+}
+
 impl SimNet {
-    /// Whether large packets between this machine and the other nodes are lost.
+    /// Whether large packets between this machine and other nodes are lost. A tunnel counts as a fault of its smaller side, because the
+    /// nodes of the other can work without it.
     pub(crate) fn loses_large_packets(&self, machine: IpAddr) -> bool {
-        self.0.lock().mtu(machine).is_some()
+        let state = self.0.lock();
+        let is_behind = |tunnel: &Tunnel| tunnel.smaller_side().contains(&machine);
+        state.mtu(machine).is_some() || state.tunnels.iter().any(is_behind)
+    }
+
+    /// Replaces all tunnels.
+    pub(crate) fn set_tunnels(&self, tunnels: Vec<Tunnel>) {
+        self.with(|state| {
+            state.tunnels = tunnels;
+            state.retry_oversized();
+        });
     }
 }
 
@@ -34,7 +67,9 @@ impl NetState {
             PacketKind::Data(bytes) => {
                 let ends = conn.ends.each_ref().map(|end| end.addr.ip());
                 let exceeds = |end: &IpAddr| self.mtu(*end).is_some_and(|mtu| bytes.len() as u64 > mtu);
-                ends.iter().all(|end| self.lines.nodes.contains(end)) && ends.iter().any(exceeds)
+                let is_between_nodes = ends.iter().all(|end| self.lines.nodes.contains(end));
+                let drops = |tunnel: &Tunnel| tunnel.drops(ends, bytes.len() as u64);
+                (is_between_nodes && ends.iter().any(exceeds)) || self.tunnels.iter().any(drops)
             }
             _ => false,
         };
@@ -45,7 +80,7 @@ impl NetState {
         None
     }
 
-    /// Delivers the stuck packets that fit after a change of the lines.
+    /// Delivers the stuck packets that fit after a change of the lines or tunnels.
     pub(super) fn retry_oversized(&mut self) {
         for packet in std::mem::take(&mut self.oversized).into_values().flatten() {
             self.deliver(packet);

@@ -247,3 +247,35 @@ fn a_large_packet_holds_up_only_its_own_direction_until_the_mtu_is_restored() {
         assert_eq!(received, sent);
     });
 }
+
+#[test]
+fn a_tunnel_holds_up_large_packets_only_between_its_sides() {
+    for (near, far, is_held) in [
+        ([1, 2], [3], false),
+        ([1, 3], [2], true),
+        ([2, 3], [1], true),
+        ([1, 3], [4], false),
+    ] {
+        run(1, async move |net| {
+            let (mut a, mut b) = connect(&net).await;
+            net.set_tunnels(vec![super::Tunnel {
+                near: near.map(ip).into(),
+                far: far.map(ip).into(),
+                mtu_bytes: 400,
+            }]);
+            assert!(net.loses_large_packets(ip(far[0])));
+            assert!(!net.loses_large_packets(ip(near[0])));
+
+            a.write_all(&[1; 400]).await.unwrap();
+            b.read_exact(&mut [0; 400]).await.unwrap();
+            a.write_all(&[2; 401]).await.unwrap();
+            assert_eq!(
+                timeout(Duration::from_secs(1), b.read_u8()).await.is_err(),
+                is_held
+            );
+
+            net.set_tunnels(Vec::new());
+            assert_eq!(b.read_u8().await.unwrap(), 2);
+        });
+    }
+}

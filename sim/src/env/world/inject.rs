@@ -139,6 +139,7 @@ impl World {
             Fault::Heal => {
                 self.cuts.clear();
                 self.update_undiallable();
+                self.update_tunnels();
                 self.net.heal(|_, _| true);
             }
             Fault::Smooth => self.smooth(),
@@ -146,6 +147,10 @@ impl World {
             Fault::Undiallable(_) => {
                 self.cut(fault, []);
                 self.update_undiallable();
+            }
+            Fault::TunnelMtu(..) => {
+                self.cut(fault, []);
+                self.update_tunnels();
             }
             Fault::UndiallableLeader(ms) => {
                 if let Some(cut) = (self.leader)().map(Fault::Undiallable) {

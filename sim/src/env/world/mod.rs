@@ -16,7 +16,7 @@ use bytes::Bytes;
 use crate::env::clock::{Time, WallClock};
 use crate::env::disk::Loss;
 use crate::env::host::{Host, Program, ip};
-use crate::env::network::{SimNet, draw_quality};
+use crate::env::network::{SimNet, Tunnel, draw_quality};
 use crate::faults::in_force::InForce;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
@@ -494,6 +494,18 @@ impl World {
         self.net.set_undiallable(machines.collect());
     }
 
+    fn update_tunnels(&self) {
+        let tunnels = self.cuts.iter().filter_map(|(fault, _)| match fault {
+            Fault::TunnelMtu(side, bytes) => Some(Tunnel {
+                near: self.ips(|id| side.contains(&id)),
+                far: self.ips(|id| !side.contains(&id)),
+                mtu_bytes: *bytes,
+            }),
+            _ => None,
+        });
+        self.net.set_tunnels(tunnels.collect());
+    }
+
     /// Heals the links that `fault` cut, except those that another active fault also cuts.
     fn end_cut(&mut self, fault: &Fault) {
         let Some(at) = self.cuts.iter().position(|(cut, _)| cut == fault) else {
@@ -501,6 +513,7 @@ impl World {
         };
         let (_, links) = self.cuts.remove(at);
         self.update_undiallable();
+        self.update_tunnels();
         let others = &self.cuts;
         let still_cut = |link: &Direction| others.iter().any(|(_, links)| links.contains(link));
         self.net

@@ -49,6 +49,7 @@ const FAULTS: &[&str] = &[
     "do = 'packet-loss', node = 1, by = '1%'",
     "do = 'bandwidth', node = 1, by = '2Mbit/s'",
     "do = 'mtu', node = 1, by = '1400 bytes'",
+    "do = 'tunnel-mtu', nodes = ['leader', 3], by = '600 bytes'",
     "do = 'kill', node = 1",
     "do = 'kill', node = 'leader'",
     "do = 'crash', node = 2",
@@ -75,6 +76,8 @@ enum Effect {
     /// The node is down or paused.
     Still(u64),
     Undiallable,
+    /// Node 3 is behind a tunnel.
+    Tunnel,
     Link,
     Line(LineProperty),
     SlowNode,
@@ -116,6 +119,7 @@ impl Effects {
             effects.add(Effect::Line(property), net.line(ip(1), property));
         }
         effects.add(Effect::Undiallable, !net.is_diallable(ip(1)));
+        effects.add(Effect::Tunnel, net.loses_large_packets(ip(3)));
         effects.add(Effect::Link, badness(&net.quality(ip(1), ip(2))));
         effects.add(Effect::SlowNode, world.slow.contains(&1));
         effects.add(Effect::Clock, host.clock().now_ms() - EPOCH_MS - world.now_ms());
@@ -148,6 +152,7 @@ impl Effects {
                 Fault::Undiallable(_) | Fault::UndiallableLeader(_) => effects.add(Effect::Undiallable, true),
                 Fault::Link(.., kind) => effects.add(Effect::Link, badness(&quality(kind))),
                 Fault::Line(_, property, value) => effects.add(Effect::Line(property), value),
+                Fault::TunnelMtu(..) => effects.add(Effect::Tunnel, true),
                 Fault::SlowNode(..) => effects.add(Effect::SlowNode, true),
                 Fault::Clock(_, ms) => effects.add(Effect::Clock, ms.cast_unsigned()),
                 Fault::NewerBuild(..) => effects.add(Effect::NewerBuild, true),

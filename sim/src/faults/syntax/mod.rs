@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use self::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
-    Time,
+    Time, Tunnel,
 };
 pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
@@ -24,6 +24,8 @@ enum Arguments {
     Direction(fn(u64, u64) -> Fault),
     /// The nodes on one side of a partition.
     Side,
+    /// The nodes at one end of a tunnel, and its MTU.
+    Tunnel,
     /// A crash, which takes the loss of unsynced writes. The flag says whether the machine also goes silent.
     Crash(bool),
     /// A crash during a file operation, which takes an optional kind of file.
@@ -41,7 +43,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 64] = [
+static NAMES: [(&str, Arguments); 65] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -109,6 +111,7 @@ static NAMES: [(&str, Arguments); 64] = [
     ("fail-dir-sync", File(Fault::FailDirSync)),
     ("zero-log-end", Nodes(Fault::ZeroLogEnd)),
     ("smooth", NoFields(Fault::Smooth)),
+    ("tunnel-mtu", Tunnel),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -137,6 +140,7 @@ impl Arguments {
             Pair(_) => "node, other",
             Direction(_) => "from, to",
             Side => "nodes",
+            Tunnel => "nodes, by",
             Crash(_) | File(_) => "node or nodes, loses",
             CrashAtFile => "node or nodes, file",
             Pause => "node or nodes, for",
@@ -158,6 +162,7 @@ impl Arguments {
                 matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) if build(*node, *file) == *fault)
             }
             (Side, _) => matches!(fault, Fault::Partition(_)),
+            (Tunnel, _) => matches!(fault, Fault::TunnelMtu(..)),
             (CrashAtFile, _) => matches!(fault, Fault::CrashAtFile(_) | Fault::CrashAtFileKind(..)),
             (Pause, _) => matches!(fault, Fault::Pause(..)),
             (SlowDisk, _) => matches!(fault, Fault::SlowDisk(_, true) | Fault::LateDisk(..)),
@@ -178,7 +183,7 @@ impl Fault {
     /// The nodes that the fault names.
     pub fn nodes(&self) -> Vec<u64> {
         match self {
-            Fault::Partition(side) => side.iter().copied().collect(),
+            Fault::Partition(side) | Fault::TunnelMtu(side, _) => side.iter().copied().collect(),
             Fault::Ends(cut) => cut.nodes(),
             Fault::OneWay(a, b)
             | Fault::Link(a, b, _)
@@ -223,7 +228,7 @@ impl Fault {
             let _ = writeln!(out, "{field} = {value}");
         };
         match (self, &self.nodes()[..]) {
-            (Fault::Partition(_), side) => add("nodes", &format!("{side:?}")),
+            (Fault::Partition(_) | Fault::TunnelMtu(..), side) => add("nodes", &format!("{side:?}")),
             (Fault::OneWay(..) | Fault::Link(..), [from, to]) => {
                 add("from", from);
                 add("to", to);
@@ -243,6 +248,7 @@ impl Fault {
             Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
                 add("loses", &quoted(file.dir().into()))
             }
+            Fault::TunnelMtu(_, bytes) => add("by", &quoted(LineProperty::Mtu.format(*bytes))),
             Fault::CrashAtFileKind(_, file) => add("file", &quoted(file.dir().into())),
             Fault::LateDisk(_, ms) => add("by", &quoted(duration(*ms))),
             Fault::Clock(_, ms) => {
@@ -281,6 +287,7 @@ impl Fault {
             | Fault::Ring
             | Fault::Shatter
             | Fault::Undiallable(_)
+            | Fault::TunnelMtu(..)
             | Fault::Bridge(_) => Some(self.clone().ends()),
             Fault::Link(from, to, _) => Some(Fault::Link(*from, *to, LinkKind::Good)),
             Fault::Line(node, property, _) => Some(Fault::Line(*node, *property, 0)),

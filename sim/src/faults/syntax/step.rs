@@ -6,12 +6,12 @@ use serde::Deserialize;
 
 use super::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
-    Time,
+    Time, Tunnel,
 };
 use super::{END_PREFIX, NAMES, names, node_id};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::in_force::InForce;
-use crate::faults::{Fault, FileKind, LEADER, LinkKind, Loss};
+use crate::faults::{Fault, FileKind, LEADER, LineProperty, LinkKind, Loss};
 
 /// A step of a scenario file, as written. The node `"leader"` is read as `u64::MAX`.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -241,6 +241,37 @@ impl Fields<'_> {
         }
     }
 
+    /// Reads the nodes on one side of a partition or a tunnel.
+    fn side(&self, of: &str) -> Result<BTreeSet<u64>, String> {
+        if self.step.nodes.as_ref().is_none_or(Vec::is_empty) {
+            return Err(format!(
+                "`{}` needs `nodes`, the ids on one side of the {of}",
+                self.step.name
+            ));
+        }
+
+        let side = BTreeSet::from_iter(self.nodes()?);
+        if side.len() as u64 >= self.nodes + self.joiners.len() as u64 {
+            return Err(format!("`nodes` has all nodes; expected one side of the {of}"));
+        }
+        Ok(side)
+    }
+
+    /// Reads `by` as the MTU of a tunnel.
+    fn tunnel_mtu(&self) -> Result<u64, String> {
+        let expected = "a size from `256 bytes` to `1499 bytes`";
+        let Some(by) = &self.step.by else {
+            return Err(format!("`tunnel-mtu` needs `by`, {expected}"));
+        };
+        match LineProperty::Mtu.parse(by) {
+            None => Err(format!("`by` is `{by}`; expected {expected}")),
+            Some(0) => Err(format!(
+                "`by` is `{by}`; expected {expected}. To end the fault, use `for`, `heal` or `end-tunnel-mtu`"
+            )),
+            Some(bytes) => Ok(bytes),
+        }
+    }
+
     /// Reads `for`, for faults that require it.
     fn lasts(&self) -> Result<u64, String> {
         let lasts = self.step.lasts.as_ref();
@@ -330,13 +361,8 @@ impl Fields<'_> {
                 let (from, to) = self.two(("from", step.from), ("to", step.to))?;
                 Ok(vec![fault(from, to)])
             }
-            Side => {
-                let side: BTreeSet<u64> = self.nodes()?.into_iter().collect();
-                match (side.len() as u64) < self.nodes + self.joiners.len() as u64 {
-                    true => Ok(vec![Fault::Partition(side)]),
-                    false => Err("`nodes` has all nodes; expected one side of the partition".into()),
-                }
-            }
+            Side => Ok(vec![Fault::Partition(self.side("partition")?)]),
+            Tunnel => Ok(vec![Fault::TunnelMtu(self.side("tunnel")?, self.tunnel_mtu()?)]),
             Crash(silent) => {
                 let (silent, loss) = (*silent, Some(self.loses()?));
                 self.each(|node| Fault::Crash { node, silent, loss })
@@ -411,8 +437,9 @@ mod tests {
         let mut kinds = BTreeSet::new();
         for seed in 0..300 {
             let drawn = Plan::draw_with_operations(seed, 5, 30_000).steps;
-            // Only a seed's last phase has this step.
-            for (at, fault) in drawn.into_iter().chain([(30_000, Fault::Smooth)]) {
+            // Only a seed's last phase has these steps.
+            let last = [Fault::Smooth, Fault::TunnelMtu([1, 2].into(), 600)];
+            for (at, fault) in drawn.into_iter().chain(last.map(|fault| (30_000, fault))) {
                 kinds.insert(fault.name());
                 let text = fault.to_step(at);
                 assert_eq!(step(&text), Ok(vec![(at, fault)]), "{text}");
@@ -615,6 +642,16 @@ mod tests {
             (
                 "at = '2s'\ndo = 'crash-at-file'\nnode = 1\nfile = 'x'",
                 "`file` is `x`; expected `log`",
+            ),
+            ("at = '2s'\ndo = 'tunnel-mtu'\nby = '400 bytes'", "needs `nodes`"),
+            ("at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]", "needs `by`"),
+            (
+                "at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]\nby = '400'",
+                "`by` is `400`; expected a size",
+            ),
+            (
+                "at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]\nby = 'unlimited'",
+                "To end the fault",
             ),
             ("at = \"2s\"\ndo = \"ring\"\nsize = 1", "unknown field `size`"),
         ] {
