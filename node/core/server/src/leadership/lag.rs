@@ -43,20 +43,25 @@ pub(super) struct Lag(Option<Unapplied>);
 #[derive(Clone, Debug)]
 struct Unapplied {
     index: u64,
+    /// The term in which it is followed.
+    term: u64,
     since: Duration,
     /// When each voter first reported that it had applied the entry.
     reported_at: BTreeMap<NodeId, Duration>,
 }
 
 impl Lag {
-    pub(super) fn observe(&mut self, seen: &Applying, now: Duration) {
-        self.0.take_if(|entry| entry.index <= seen.applied);
+    pub(super) fn observe(&mut self, seen: &Applying, term: u64, now: Duration) {
+        // A follower asks nobody, so the time before an election would make the other voters look slow.
+        self.0
+            .take_if(|entry| entry.index <= seen.applied || entry.term != term);
         if seen.committed <= seen.applied {
             return;
         }
 
         let entry = self.0.get_or_insert_with(|| Unapplied {
             index: seen.committed,
+            term,
             since: now,
             reported_at: BTreeMap::new(),
         });
@@ -72,6 +77,11 @@ impl Lag {
         self.0
             .as_ref()
             .is_some_and(|entry| now >= entry.since + ASK_AFTER)
+    }
+
+    /// Whether another voter has applied the entry that waits here.
+    pub(super) fn is_overtaken(&self) -> bool {
+        self.0.as_ref().is_some_and(|entry| !entry.reported_at.is_empty())
     }
 
     /// The voters behind which this node lags.

@@ -184,7 +184,8 @@ pub(super) fn decide(
     let running = state.running.map(|(reason, _)| reason);
     let attempt = if faults.is_empty() {
         let certifies = seen.has_signers && !state.uncertified.has_lasted(limits.stall, now);
-        let is_sound = !(seen.has_failed_appends || seen.is_disk_hung || seen.is_uncalled);
+        let is_sound =
+            !(seen.has_failed_appends || seen.is_disk_hung || seen.is_uncalled || state.lag.is_overtaken());
         let is_due = in_office && is_sound && running.is_none() && state.links.is_due(certifies, now);
         is_due.then_some(Reason::Links)
     } else {
@@ -219,7 +220,7 @@ impl State {
         self.hung.observe(seen.is_disk_hung.then_some(()), now);
         self.uncalled
             .observe((seen.leads && seen.is_uncalled).then_some(()), now);
-        self.lag.observe(&seen.applying, now);
+        self.lag.observe(&seen.applying, seen.term, now);
 
         if let Some(outcome) = seen.outcome
             && let Some((reason, term)) = self.running.take()
