@@ -2,11 +2,8 @@
 
 mod approval;
 mod booking;
-mod certification;
 pub(super) mod community;
-mod directions;
 mod dry_run;
-mod gaps;
 mod layout;
 mod lookup;
 mod pace;

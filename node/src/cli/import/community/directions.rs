@@ -6,8 +6,8 @@ use std::sync::Arc;
 use billing::{Direction, Meter, Terms};
 use meters::{DailyProfile, Value};
 
-use super::super::{Failure, text};
-use super::window::tidy;
+use crate::cli::import::window::tidy;
+use crate::cli::{Failure, text};
 
 /// Meters that the refusal names.
 const NAMED: usize = 20;

@@ -1,5 +1,9 @@
 //! The import of a community: only the meters of its file, under their ids in the ledger, until the values are certified.
 
+mod certification;
+mod directions;
+mod gaps;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -11,14 +15,14 @@ use meters::{Clock, EPOCH_SECONDS, Layout};
 use protocol::request::cluster::Genesis;
 use study::Operation;
 
+use self::directions::Directions;
 use super::super::table::thousands;
 use super::super::{Failure, call, text};
-use super::directions::Directions;
 use super::review::Review;
 use super::seal_right::{self, Sealer};
 use super::survey::{self, Settings, Survey};
 use super::window::tidy;
-use super::{booking, certification, gaps, lookup};
+use super::{booking, lookup};
 use server::client::{ApiRequest, Client};
 use server::outln;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use meters::Clock;
 use protocol::response::books::epoch::EpochSummary;
 
-use super::super::Failure;
-use super::super::progress::Progress;
+use crate::cli::Failure;
+use crate::cli::progress::Progress;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::sealing::EpochList;
 use server::client::Client;
