@@ -21,4 +21,5 @@ mod resealing;
 mod signing;
 mod simulated;
 mod study;
+mod study_inputs;
 pub mod up;

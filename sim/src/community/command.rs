@@ -13,6 +13,7 @@ use super::{page, run, tables};
 use crate::case::assessment::Assessment;
 use crate::harness::run::OutputArgs;
 use crate::support::output::{can_write, write_error};
+use crate::support::overwrite;
 use crate::tools::findings::Detail;
 use crate::tools::{findings, text_report};
 
@@ -44,10 +45,11 @@ pub(crate) fn sibling_folder(file: &Path, suffix: &str) -> PathBuf {
     file.with_file_name(name)
 }
 
-/// Creates a folder, and checks that these files can be written in it.
-pub(super) fn prepare(folder: &Path, names: &[&str]) -> io::Result<()> {
+/// Creates a folder, and checks that these files can be written in it and are none of the run's `inputs`.
+pub(super) fn prepare(folder: &Path, names: &[&str], inputs: &[PathBuf]) -> io::Result<()> {
     let remedy = |e: io::Error| io::Error::new(e.kind(), format!("{e}; choose another folder with --out"));
     std::fs::create_dir_all(folder).map_err(|e| remedy(write_error(folder, &e)))?;
+    overwrite::check(inputs, names.iter().map(|name| folder.join(name)).collect())?;
     names
         .iter()
         .try_for_each(|name| can_write(Some(&folder.join(name))).map_err(remedy))
@@ -84,7 +86,13 @@ pub(crate) fn execute_with(
     let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
     let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
     let names = tables::FILES.map(|(name, _)| name);
-    folder.iter().try_for_each(|folder| prepare(folder, &names))?;
+    folder
+        .iter()
+        .try_for_each(|folder| prepare(folder, &names, &scenario.inputs))?;
+    overwrite::check(
+        &scenario.inputs,
+        html.iter().chain(&output.args.log).cloned().collect(),
+    )?;
     can_write(html.as_deref())?;
     if !json {
         outln!("{}\n{}\n", case.title, tables::setting(&scenario));

@@ -23,6 +23,7 @@ mod sites;
 pub mod sweep;
 mod tables;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use study::Replay;
@@ -40,6 +41,8 @@ pub struct Scenario {
     case: RunSpec,
     /// The text of the scenario file.
     text: String,
+    /// The files that the scenario, its study and its programs read.
+    inputs: Vec<PathBuf>,
     variant: String,
     /// The simulated period, such as `9 June 2016 00:00 to 10 June 2016 00:00`.
     period: String,

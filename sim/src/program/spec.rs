@@ -169,6 +169,11 @@ fn shell_words(words: &[String]) -> String {
 }
 
 impl ProgramSpec {
+    /// The words of its command as paths, since any of them may name a file that it reads.
+    pub(crate) fn input_files(&self) -> impl Iterator<Item = PathBuf> {
+        self.command.iter().map(|word| self.directory.join(word))
+    }
+
     /// The node whose side of a partition it shares.
     pub(crate) fn site(&self) -> Option<u64> {
         self.site

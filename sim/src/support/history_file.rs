@@ -5,7 +5,7 @@
 use std::cell::RefCell;
 use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
@@ -13,19 +13,54 @@ use super::output::write_error;
 use super::trace;
 
 thread_local! {
-    /// The file, or the first error in writing it.
-    static CURRENT: RefCell<Option<io::Result<BufWriter<File>>>> = const { RefCell::new(None) };
+    /// The history, or the first error in writing it.
+    static CURRENT: RefCell<Option<io::Result<History>>> = const { RefCell::new(None) };
+}
+
+struct History {
+    path: PathBuf,
+    file: BufWriter<File>,
+    has_begun: bool,
+}
+
+impl History {
+    /// The file is emptied only at its first use, because the command may yet find that it is one of its inputs.
+    fn writer(&mut self) -> io::Result<&mut BufWriter<File>> {
+        if !self.has_begun && self.path.is_file() {
+            self.file.get_ref().set_len(0)?;
+        }
+        self.has_begun = true;
+        Ok(&mut self.file)
+    }
 }
 
 /// Runs a command, and writes the requests that it sends to `path`, if there is one.
 pub(crate) fn record<T>(path: Option<&Path>, command: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     let Some(path) = path else { return command() };
-    let file = File::create(path).map_err(|e| write_error(path, &e))?;
-    CURRENT.set(Some(Ok(BufWriter::new(file))));
+    let file = File::options().create(true).append(true).open(path);
+    CURRENT.set(Some(Ok(History {
+        path: path.to_owned(),
+        file: BufWriter::new(file.map_err(|e| write_error(path, &e))?),
+        has_begun: false,
+    })));
+
     let result = command();
-    let flushed = CURRENT.take().map_or(Ok(()), |file| file?.flush());
-    flushed.map_err(|e| write_error(path, &e))?;
+    let history = CURRENT.take();
+    if result.is_ok()
+        && let Some(history) = history
+    {
+        let flushed = history.and_then(|mut history| history.writer()?.flush());
+        flushed.map_err(|e| write_error(path, &e))?;
+    }
     result
+}
+
+/// Where the history is being written.
+pub(super) fn path() -> Option<PathBuf> {
+    CURRENT.with_borrow(|current| match current {
+        Some(Ok(history)) => Some(history.path.clone()),
+        _ => None,
+    })
 }
 
 /// Runs `work` without recording its requests.
@@ -74,8 +109,8 @@ impl Drop for Request {
     fn drop(&mut self) {
         self.0["ended_ms"] = json!(trace::current().0);
         CURRENT.with_borrow_mut(|current| {
-            if let Some(Ok(file)) = current
-                && let Err(e) = writeln!(file, "{}", self.0)
+            if let Some(Ok(history)) = current
+                && let Err(e) = history.writer().and_then(|file| writeln!(file, "{}", self.0))
             {
                 *current = Some(Err(e));
             }

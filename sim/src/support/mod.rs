@@ -5,6 +5,7 @@ pub(crate) mod cargo;
 pub mod child;
 pub(crate) mod history_file;
 pub(crate) mod output;
+pub(crate) mod overwrite;
 pub mod program;
 pub(crate) mod program_report;
 pub mod rng;

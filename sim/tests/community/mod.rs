@@ -1,5 +1,6 @@
 //! Tests scenarios with a community through the built binary, on four houses of the example and about an hour.
 
+mod inputs;
 mod market;
 mod results;
 

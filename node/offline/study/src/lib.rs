@@ -48,6 +48,8 @@ pub use input::variant::BASELINE;
 pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
 pub use operation::Operation;
 pub use output::frames::{Frame, FrameColumn};
+#[doc(hidden)]
+pub use output::overwrite::overwritten_input;
 pub use prepared::{PreparedStudy, Supplied, TradingRound};
 pub use released::blocks::{Agreement, Member, MeterFiles, Sharing, Tariff, TimeOfUse};
 pub use released::{Community, Variant};
@@ -126,6 +128,7 @@ impl Assessment<'_> {
     /// Writes the tables, the report and the manifest into a folder, which is created if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
+        output::overwrite::check(self.study, folder)?;
         manifest::remove(folder)?;
         let meter_values = std::thread::scope(|scope| {
             let digest = scope.spawn(|| manifest::meter_values_digest(self.study));
@@ -160,6 +163,12 @@ impl Study {
     ) -> Result<Self, Error> {
         PreparedStudy::new(text, &Supplied::default(), |model| values(&model.clone().into()))?
             .run(|_, _| Ok(()))
+    }
+
+    /// The files that the study has read.
+    #[doc(hidden)]
+    pub fn input_files(&self) -> Vec<PathBuf> {
+        self.values.sources.paths.iter().cloned().collect()
     }
 
     /// Returns each member's saving against the baseline, in millionths of the currency.

@@ -54,6 +54,7 @@ impl Source {
             .map_err(|error| error.in_file(&self.file, &self.text))?;
         let name = self.file.file_name();
         study.values.sources.terms_file = name.map(|name| name.to_string_lossy().into_owned());
+        study.values.sources.paths.insert(self.file.clone());
         study.origin = Some((self.file.clone(), self.text.clone()));
         Ok(study)
     }

@@ -23,7 +23,7 @@ use server::outln;
 /// signs them.
 #[derive(Debug, Args)]
 pub(super) struct Command {
-    /// The community's file.
+    /// The community's file, or a folder with a `community.toml`.
     #[arg(value_name = "COMMUNITY.toml", required_unless_present = "example")]
     file: Option<PathBuf>,
     /// Write an example to start from into this folder: a street of twenty houses, and a week of their meters. A folder named
@@ -58,7 +58,10 @@ impl Command {
         if let Some(folder) = &self.example {
             return example(folder);
         }
-        let file = self.file.unwrap_or_default();
+        let mut file = self.file.unwrap_or_default();
+        if file.is_dir() {
+            file.push("community.toml");
+        }
         let out = self.out.unwrap_or_else(|| file.with_file_name("results"));
         let mut supplied = study::Supplied::default();
         (supplied.strict, supplied.no_guess) = (self.strict, self.no_guess);

@@ -32,6 +32,8 @@ pub(crate) struct Sources {
     pub(crate) terms_file: Option<String>,
     /// Temporary input files, which are copied into the results.
     pub(crate) attached: BTreeSet<PathBuf>,
+    /// The paths by which the community file and the files that it names were opened.
+    pub(crate) paths: BTreeSet<PathBuf>,
     meter_files: Option<Arc<Pending>>,
     other_files: Option<Arc<Pending>>,
 }
@@ -39,7 +41,7 @@ pub(crate) struct Sources {
 impl Sources {
     /// Starts hashing meter files. Their paths include `folder`.
     pub(crate) fn add_meter_files<'a>(&mut self, folder: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
-        self.meter_files = Self::start(folder, paths.map(|path| ("meters", path.clone())).collect());
+        self.meter_files = self.start(folder, paths.map(|path| ("meters", path.clone())).collect());
     }
 
     /// Records the terms, and starts hashing the other files that the variants name. Both replace those of an earlier study of the
@@ -55,13 +57,14 @@ impl Sources {
                 .into_iter()
                 .map(move |path| (kind, path))
         });
-        self.other_files = Self::start(folder, files.collect());
+        self.other_files = self.start(folder, files.collect());
     }
 
-    fn start(folder: &Path, files: Vec<(&'static str, PathBuf)>) -> Option<Arc<Pending>> {
+    fn start(&mut self, folder: &Path, files: Vec<(&'static str, PathBuf)>) -> Option<Arc<Pending>> {
         if files.is_empty() {
             return None;
         }
+        self.paths.extend(files.iter().map(|(_, path)| path.clone()));
         let folder = without_dots(folder);
         let hash = move |(kind, path): (&str, PathBuf)| {
             let sha256 = path.is_file().then(|| digest::of_file(&path)).transpose();

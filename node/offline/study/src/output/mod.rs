@@ -4,6 +4,7 @@ pub(crate) mod frames;
 mod line_quarters;
 pub(crate) mod manifest;
 pub(crate) mod member_quarters;
+pub(crate) mod overwrite;
 pub(crate) mod report;
 mod report_lines;
 mod report_periods;
