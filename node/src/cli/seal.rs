@@ -11,6 +11,7 @@ use super::support::period::PeriodOptions;
 use super::support::sealing::EpochList;
 use super::support::{client, held, sealing};
 use super::{Failure, text};
+use server::bill::Period;
 use server::client::{ApiRequest, Client};
 use server::outln;
 
@@ -18,6 +19,9 @@ use server::outln;
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The most epochs that a node takes from one request.
 const BATCH: usize = 64;
+
+/// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before it.
+const YEAR_2000_MS: u64 = 946_684_800_000;
 
 /// Seal a month or any other period: new and late values, backdated terms and firm contracts.
 ///
@@ -106,6 +110,7 @@ impl Command {
                 "no epoch of this period has ended: it begins with epoch {first}, and the current one is {current}"
             )));
         }
+        warn_of_epoch_numbers(client, &period, epoch_ms).await;
         if end > current {
             text::note(&format!(
                 "The epochs from {current} on haven't ended and are left out."
@@ -115,7 +120,27 @@ impl Command {
     }
 }
 
-/// Leaves out the epochs in which sealing would change nothing, because every node would load them from its archive.
+/// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
+async fn warn_of_epoch_numbers(client: &Client, period: &Period, epoch_ms: u64) {
+    let first = period.first.get();
+    if first.saturating_mul(epoch_ms) >= YEAR_2000_MS {
+        return;
+    }
+
+    // If the read fails, so will the sealing, or it isn't known whether there are values.
+    if let Ok(list) = EpochList::read(client, &Vec::from_iter(period.range())).await
+        && list.used.is_empty()
+        && let Ok(clock) = period.clock(epoch_ms)
+    {
+        text::note(&format!(
+            "warning: this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write \
+             a day as 2026-11-01, or use --month 2026-11",
+            clock.show(first)
+        ));
+    }
+}
+
+/// Leaves out the epochs that need no seal. Every node would load them from its archive, and a capped pool's shares could move.
 async fn without_up_to_date(client: &Client, epochs: &[u64]) -> Result<Vec<u64>, Failure> {
     let up_to_date = match EpochList::read(client, epochs).await {
         // Sealing doesn't depend on this read, and has its own refusals, which say more.

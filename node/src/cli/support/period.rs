@@ -24,7 +24,7 @@ pub(in crate::cli) struct PeriodOptions {
     #[arg(long, value_name = "WHEN", requires = "from")]
     to: Option<String>,
     /// The time zone of the period, such as Europe/Berlin.
-    #[arg(long, value_name = "ZONE", default_value = "UTC")]
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
     zone: String,
 }
 

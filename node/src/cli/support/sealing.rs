@@ -42,7 +42,7 @@ impl EpochList {
         Ok(list)
     }
 
-    /// Those in which sealing would change nothing.
+    /// Those that need no new seal.
     pub(in crate::cli) fn up_to_date(&self) -> BTreeSet<u64> {
         let known = self.used.iter().filter(|listed| listed.up_to_date == Some(true));
         known.map(|listed| listed.epoch).collect()

@@ -17,7 +17,7 @@ pub struct EpochSummary {
     pub archived: bool,
     /// Whether all seals of the epoch are certified.
     pub certified: bool,
-    /// Present in `balancing.epochs` if this node knows that sealing the epoch again would change nothing.
+    /// Present in `balancing.epochs` if this node knows that the epoch needs no new seal.
     #[serde(rename = "upToDate", skip_serializing_if = "Option::is_none")]
     pub up_to_date: Option<bool>,
     /// Present if no asset is open, for a reader who may not see the count `open`.

@@ -60,10 +60,11 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
     let states = ledger.epoch_states(before, limit);
     let is_up_to_date = ledger.up_to_date();
+    let keeps_shares = ledger.unchanged_with_capped_pool();
     let reads_all = request.reader.reads_all(&ledger);
     let states = states.iter().map(|known| {
         let mut summary = summary(known, epoch_ms);
-        summary.up_to_date = is_up_to_date(known.epoch).then_some(true);
+        summary.up_to_date = (is_up_to_date(known.epoch) || keeps_shares(known.epoch)).then_some(true);
         summary.all_sealed = (!reads_all && !ledger.has_unsealed(known.epoch)).then_some(true);
         summary.counts = summary.counts.filter(|_| reads_all);
         summary
