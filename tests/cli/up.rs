@@ -472,3 +472,22 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
         .collect();
     assert!(logs.iter().all(|log| log.contains("started")), "{logs:?}");
 }
+
+#[test]
+fn a_new_development_cluster_keeps_its_log_unless_told_otherwise() {
+    // The second start changes nothing, whatever its option.
+    for (first, second, keeps_log) in [("", " --no-log", true), (" --no-log", "", false)] {
+        let dir = UpDirectory::with_nodes(1);
+        assert_eq!(dir.run_inside(&format!("up --once --no-demo{first}")).0, 0);
+        let (code, said) = dir.run_inside(&format!("up --once --no-demo{second}"));
+        assert_eq!(
+            (code, said.contains("this one keeps its log")),
+            (0, keeps_log),
+            "{said}"
+        );
+
+        let (code, said) = dir.run_inside("audit --from data/node-1/disk");
+        assert_eq!(code == 0, keeps_log, "{said}");
+        assert_eq!(said.contains("doesn't keep its log"), !keeps_log, "{said}");
+    }
+}

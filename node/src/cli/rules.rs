@@ -60,8 +60,8 @@ impl FirstRules {
     ///
     /// # Errors
     /// As [`identity::init`].
-    pub(super) fn init(&self, data: &Path, cluster: &Cluster) -> Result<Genesis, Failure> {
-        let shape = |genesis: Genesis| genesis.with_rules(self.number());
+    pub(super) fn init(&self, data: &Path, cluster: &Cluster, keeps_log: bool) -> Result<Genesis, Failure> {
+        let shape = |genesis: Genesis| genesis.with_rules(self.number()).keeping_log(keeps_log);
         fixed_settings::found(data, cluster, shape).map_err(|error| match error {
             IdentityError::Disagreement { .. } => {
                 Failure::Usage(format!("{error}. {}", alternatives(data, cluster)))

@@ -72,6 +72,9 @@ pub(super) struct Up {
     pub(super) once: bool,
     #[command(flatten)]
     rules: rules::FirstRules,
+    /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log can't be read or audited.
+    #[arg(long)]
+    no_log: bool,
     /// Print the built-in cluster file and exit. To edit it: gridseal up --print-cluster > cluster.toml
     #[arg(long)]
     print_cluster: bool,
@@ -116,7 +119,14 @@ impl Up {
             false => (cluster, file),
         };
         outln!("Cluster file: {}. Data: {}.", cluster.source, data.display());
-        let genesis = self.rules.init(data, &cluster)?;
+        let genesis = self
+            .rules
+            .init(data, &cluster, cluster.development && !self.no_log)?;
+        if self.no_log && genesis.keeps_log() {
+            errln!(
+                "--no-log is for a new cluster; this one keeps its log. To start over, choose a new directory with --data DIR."
+            );
+        }
         outln!("Cluster {}.", genesis.cluster());
         wait_for_ports(&cluster, PORTS).await?;
 

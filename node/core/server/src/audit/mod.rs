@@ -7,4 +7,4 @@ mod runs;
 mod spill;
 
 /// Why a cluster can't be audited.
-pub const NOT_KEPT: &str = "this cluster doesn't keep its log; that is decided when a cluster is founded, with `gridseal keys genesis` or `gridseal keys init --keep-log`";
+pub const NOT_KEPT: &str = "this cluster doesn't keep its log; that is decided when a cluster is founded. A new one keeps it with `gridseal keys genesis`, `gridseal keys init --keep-log` or, for development, `gridseal up --data NEW_DIR`";
