@@ -56,3 +56,22 @@ fn a_seal_can_be_followed_from_its_request_through_every_node() {
             .map(drop)
     });
 }
+
+#[test]
+fn signed_writes_are_told_apart() {
+    let cluster = Plan::nodes(1).env(1, "GRIDSEAL_LOG", FILTER).start();
+    let key = cluster.path("data/gateway.key").display().to_string();
+    for (call, logged) in [
+        (
+            "call balancing.setSettlement meterId=roof epoch=1 drawn=1kWh label=meter",
+            "envelope=balancing.setSettlements",
+        ),
+        ("call balancing.sealEpoch epoch=1", "envelope=balancing.sealEpoch"),
+    ] {
+        let (code, _, error) = cluster.cli(&Vec::from_iter(call.split(' ').chain(["--key", &key])));
+        assert_eq!(code, 0, "{error}");
+        eventually("the action is logged", SOON, || {
+            has_line(&cluster.log(1), &["action=envelope.submit", logged]).then_some(())
+        });
+    }
+}

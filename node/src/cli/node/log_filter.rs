@@ -2,6 +2,9 @@
 //!
 //! A log line's target is the path of its module, and a directive matches every target that starts with its own.
 
+/// The filter without any directives. openraft warns of every failed attempt to replicate to a missing peer.
+const DEFAULT: &str = "info,openraft=error";
+
 /// Modules of the server that logged in release 0.1.0 and have moved since: the old path and the current one.
 const SERVER: &[(&str, &str)] = &[
     ("alarm", "runtime::alarm"),
@@ -39,15 +42,19 @@ fn targets() -> impl Iterator<Item = (String, String)> {
 /// Returns the directives, plus their equivalents for the current module paths. Targets that they don't cover still log warnings,
 /// because a mistyped level is read as a target, and would otherwise silence the node.
 pub(super) fn translate(directives: &str) -> String {
-    let mut given: Vec<String> = directives.split(',').map(str::to_owned).collect();
+    // An empty directive would be read as the level `error`.
+    let directives = directives.split(',').map(str::trim).filter(|one| !one.is_empty());
+    let mut given: Vec<String> = directives.clone().map(str::to_owned).collect();
+    if given.is_empty() {
+        return DEFAULT.to_owned();
+    }
+
     let has_level = given
         .iter()
         .any(|one| one.parse::<tracing::level_filters::LevelFilter>().is_ok());
     let fallback = (!has_level).then(|| "warn,openraft=error".to_owned());
     // The library re-exports the server's modules, so `gridseal::MODULE` also means `gridseal_server::MODULE`.
-    let re_exported = directives
-        .split(',')
-        .filter_map(|one| one.strip_prefix("gridseal::"));
+    let re_exported = directives.filter_map(|one| one.strip_prefix("gridseal::"));
     given.extend(re_exported.map(|rest| format!("gridseal_server::{rest}")));
 
     let mut moved = Vec::new();
@@ -111,6 +118,16 @@ mod tests {
         assert_eq!(translate("debgu"), "warn,openraft=error,debgu");
         assert_eq!(translate("off"), "off");
         assert!(logs!("openraft=debug", "openraft::core"));
+    }
+
+    #[test]
+    fn empty_directives_and_spaces_are_ignored() {
+        for empty in ["", " ", ",", " , "] {
+            assert_eq!(translate(empty), DEFAULT);
+        }
+        for padded in ["raft=debug,", ",raft=debug", " raft=debug, ,"] {
+            assert_eq!(translate(padded), "warn,openraft=error,raft=debug");
+        }
     }
 
     #[test]

@@ -117,12 +117,9 @@ impl Node {
     }
 
     fn log(&self, queue: Arc<LogQueue>) -> Result<(), Failure> {
-        let filter = match std::env::var("GRIDSEAL_LOG") {
-            Ok(directives) => EnvFilter::try_new(log_filter::translate(&directives))
-                .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?,
-            // openraft warns of every failed attempt to replicate to a missing peer.
-            Err(_) => EnvFilter::new("info,openraft=error"),
-        };
+        let directives = std::env::var("GRIDSEAL_LOG").unwrap_or_default();
+        let filter = EnvFilter::try_new(log_filter::translate(&directives))
+            .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?;
         let lines = tracing_subscriber::fmt()
             .with_env_filter(filter)
             .with_writer(queue)

@@ -1,5 +1,6 @@
 //! HTTP plumbing shared by all routes: parsing requests, writing responses, errors and limits.
 
+mod action_name;
 pub(crate) mod batch_errors;
 pub(crate) mod body;
 pub(crate) mod cluster_nodes;

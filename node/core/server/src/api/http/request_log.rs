@@ -7,16 +7,25 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::Response;
-use ledger::{NodeId, Timestamp};
+use ledger::{Action, NodeId, Timestamp};
 use tokio::time::Instant;
 use tracing::Instrument as _;
+
+use super::action_name;
 
 const HEADER: HeaderName = HeaderName::from_static("x-request-id");
 /// The maximum length of a client's own id.
 const MAX_ID_BYTES: usize = 64;
 
 tokio::task_local! {
-    static INDEX: Cell<Option<u64>>;
+    static NOTED: Noted;
+}
+
+/// What a handler adds to its request's log line.
+#[derive(Default)]
+struct Noted {
+    index: Cell<Option<u64>>,
+    envelope: Cell<Option<&'static str>>,
 }
 
 /// Makes the ids of one node's requests.
@@ -67,12 +76,16 @@ pub(crate) async fn run(
         let started = Instant::now();
         let logged = async {
             let response = handler.await;
-            let (status, index) = (response.status().as_u16(), INDEX.with(Cell::get));
+            let status = response.status().as_u16();
+            let index = NOTED.with(|noted| noted.index.get());
+            let envelope = NOTED
+                .with(|noted| noted.envelope.get())
+                .map(tracing::field::display);
             let took_ms = started.elapsed().as_micros() as f64 / 1e3;
-            tracing::debug!(%action, status, took_ms, index, "answered");
+            tracing::debug!(%action, envelope, status, took_ms, index, "answered");
             response
         };
-        INDEX.scope(Cell::new(None), logged).instrument(span).await
+        NOTED.scope(Noted::default(), logged).instrument(span).await
     };
     response.headers_mut().insert(HEADER, id);
     response
@@ -80,5 +93,10 @@ pub(crate) async fn run(
 
 /// Records a log entry that holds the current request. Of several, the last is logged.
 pub(crate) fn note_index(index: u64) {
-    let _ = INDEX.try_with(|known| known.set(known.get().max(Some(index))));
+    let _ = NOTED.try_with(|noted| noted.index.set(noted.index.get().max(Some(index))));
+}
+
+/// Records the kind of action in the current request's envelope.
+pub(crate) fn note_envelope(action: &Action) {
+    let _ = NOTED.try_with(|noted| noted.envelope.set(Some(action_name::of(action))));
 }

@@ -13,7 +13,7 @@ use crate::api::guard;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::spec::ReadScope;
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse, request_log};
 use crate::api::reader::Reader;
 use crate::api::wire::outcome::{self, Detail, Submitted};
 
@@ -56,6 +56,7 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     };
     let envelope = Envelope::from_bytes(&bytes)
         .map_err(|error| ApiError::invalid_bytes("envelope", &bytes, format!("{EXPECTED} ({error})")))?;
+    request_log::note_envelope(&envelope.action);
     let settled = match request.params.optional("batch", parse::flag)? {
         Some(true) => Submitted::many(&envelope.action),
         _ => Submitted::signed(&envelope.action),
