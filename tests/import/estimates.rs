@@ -7,7 +7,7 @@ use crate::common::cluster::SOON;
 use crate::common::{eventually, gridseal};
 
 /// An MSCONS message that was issued on a day of March 2025, with two equal values from [`FIRST`] on.
-fn message(day: u8, is_estimate: bool, kwh: u8) -> String {
+pub(super) fn message(day: u8, is_estimate: bool, kwh: u8) -> String {
     let (date, quality) = (format!("202503{day:02}"), if is_estimate { 67 } else { 220 });
     let values = [(2300, 2315), (2315, 2330)].map(|(from, to)| {
         format!("QTY+{quality}:{kwh}'DTM+163:20250303{from}?+00:303'DTM+164:20250303{to}?+00:303'")
@@ -20,7 +20,7 @@ fn message(day: u8, is_estimate: bool, kwh: u8) -> String {
     )
 }
 
-const LOCATION: &str = "50000000001";
+pub(super) const LOCATION: &str = "50000000001";
 
 #[test]
 fn across_files_a_measured_value_wins_and_then_the_one_issued_later() {

@@ -1,10 +1,12 @@
 //! `gridseal import`, without a cluster and with one.
 
+mod clearing;
 mod corrections;
 mod estimates;
 mod history;
 mod reading;
 mod registers;
+mod resealing;
 mod sealing;
 
 use serde_json::{Value, json};
@@ -51,6 +53,14 @@ impl Node {
             .collect();
         let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
         self.0.cli(&[&["import", "--json"], options, &paths].concat())
+    }
+
+    /// Runs a command line that must succeed, and returns its output and its notes.
+    #[track_caller]
+    fn command(&self, line: &str) -> (String, String) {
+        let (code, out, notes) = self.0.cli(&Vec::from_iter(line.split(' ')));
+        assert_eq!(code, 0, "{line}: {notes}");
+        (out, notes)
     }
 
     /// How many values were new, changed and known, and the notes.

@@ -89,6 +89,12 @@ fn gate_an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums(
         assert!(!says(coop, &approval(&asked), 0, "Signed").contains("Wh"));
         says(grid, import, 0, booked);
     }
+
+    let clear = "import --clear factory/plant --month 2021-01";
+    let asked = says(grid, clear, 1, "older than the correction window");
+    says(factory, &approval(&asked), 0, "old 600 Wh, new 0 Wh");
+    says(coop, &approval(&asked), 0, "Signed");
+    says(grid, clear, 0, "Cleared 20 values");
 }
 
 #[test]

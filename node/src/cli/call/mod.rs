@@ -2,6 +2,7 @@
 
 mod contracts;
 mod help;
+mod labels;
 mod numbers;
 mod pipe;
 mod surprises;
@@ -158,6 +159,7 @@ impl Call {
         print(&answer.body, self.json)?;
         let mut surprises = surprises::of(&ask, &answer, &explicit, clock).await;
         surprises.extend(contracts::notes(&client, &ask, &sent, &answer).await);
+        surprises.extend(labels::note(&client, &ask, &answer).await);
         notes(&ask.action, &answer)
             .iter()
             .chain(&surprises)

@@ -11,6 +11,7 @@ use serde_json::json;
 use super::super::progress::Progress;
 use super::super::table::thousands;
 use super::super::{Failure, text};
+use super::advice;
 use super::approval::Remainder;
 use super::lookup::{Lookup, Stored, batches};
 use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
@@ -68,13 +69,12 @@ impl fmt::Display for Booked {
             )?;
         }
         if self.late > 0 {
-            write!(
-                f,
-                ", {late} arrived after a seal (balancing.correct includes them)"
-            )?;
+            write!(f, ", {late} arrived after a seal")?;
         }
         if self.sealed > 0 {
             write!(f, ", {sealed} epochs sealed")?;
+        } else if self.late > 0 {
+            write!(f, " (`gridseal seal` includes them)")?;
         }
         Ok(())
     }
@@ -96,6 +96,7 @@ pub(super) async fn run(
         rules_in_force(client).await?,
     );
     let mut values_left = values;
+    let mut printed_labels = String::new();
     let mut unchecked = (!conflicts.override_readings).then(|| Shares::new(conflicts, planner.marks_flows));
     for (place, epochs) in ranges.iter().enumerate() {
         let mut overruled = Overruled::default();
@@ -127,6 +128,11 @@ pub(super) async fn run(
             shares.check(&lookup, files, &undone).await?;
         }
         planner.known += window.repeated;
+        let labels = advice::labels(&window);
+        if labels != printed_labels {
+            text::note(&labels);
+            printed_labels = labels;
+        }
         // Print the warnings before booking, so that an interruption can't replace values silently.
         overruled
             .lines(files.paths)

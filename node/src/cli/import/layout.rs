@@ -12,8 +12,8 @@ use super::super::Failure;
 #[derive(Debug, Args)]
 pub(super) struct Layout {
     /// The time zone of times without an offset, such as Europe/Vienna.
-    #[arg(long, value_name = "NAME")]
-    time_zone: Option<String>,
+    #[arg(long, visible_alias = "zone", value_name = "NAME")]
+    pub(super) time_zone: Option<String>,
     /// Whether a timestamp is the start or the end of its interval.
     #[arg(long, value_name = "END", value_parser = ["start", "end"])]
     stamp: Option<String>,

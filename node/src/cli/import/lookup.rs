@@ -42,6 +42,8 @@ pub(super) struct Total {
     pub(super) co2: i64,
     /// Whether a forwarder has marked it as its own.
     pub(super) is_forwarded: bool,
+    /// Whether the mark of `import --clear` has followed its last statement.
+    precedes_clear_mark: bool,
     /// What `drawn` was before each later statement.
     earlier: Vec<i64>,
 }
@@ -66,6 +68,8 @@ pub(super) struct Stored {
     pub(super) totals: Vec<Total>,
     pub(super) estimates: Estimates,
     has_marks: bool,
+    /// How often `import --clear` has changed the epoch.
+    clear_marks: u32,
     /// The marks that place the epoch in a gap between register readings.
     pub(super) gap_marks: Vec<String>,
 }
@@ -82,6 +86,12 @@ impl Stored {
         }
         if is_mark(label, drawn) {
             self.has_marks = true;
+            if label == self.next_clear_mark() {
+                self.clear_marks += 1;
+                for total in &mut self.totals {
+                    total.precedes_clear_mark = true;
+                }
+            }
             if is_gap_mark(label) {
                 self.gap_marks.push(label.to_owned());
             }
@@ -90,6 +100,7 @@ impl Stored {
         match self.totals.iter_mut().find(|total| total.label == label) {
             Some(total) => {
                 total.earlier.push(total.drawn);
+                total.precedes_clear_mark = false;
                 (total.drawn, total.co2) = (total.drawn + drawn, total.co2 + co2);
             }
             None => self.totals.push(Total {
@@ -97,9 +108,24 @@ impl Stored {
                 drawn,
                 co2,
                 is_forwarded: false,
+                precedes_clear_mark: false,
                 earlier: Vec::new(),
             }),
         }
+    }
+
+    /// The mark that tells cleared totals from a file's estimates of 0. It is numbered because a 0 is booked only once per label.
+    pub(super) fn next_clear_mark(&self) -> String {
+        format!("measured#{} import --clear", self.clear_marks + 1)
+    }
+
+    /// Whether `import --clear` has set a total to 0, and nothing has replaced or confirmed that since.
+    pub(super) fn is_cleared(&self, total: &Total) -> bool {
+        total.precedes_clear_mark && total.drawn == 0 && self.estimates.has(&total.label)
+    }
+
+    pub(super) fn has_cleared(&self) -> bool {
+        self.totals.iter().any(|total| self.is_cleared(total))
     }
 
     /// Whether this value is or was booked, apart from rounding. If the label is new, any other will do.
@@ -122,7 +148,7 @@ pub(super) struct Lookup<'a> {
     recent: String,
     /// The epochs in which anything is booked.
     used: BTreeSet<u64>,
-    /// Those of them in which sealing would change nothing.
+    /// Those of them that need no new seal.
     pub(super) up_to_date: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,

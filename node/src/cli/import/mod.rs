@@ -1,7 +1,9 @@
 //! `gridseal import`: books meter files into a running cluster.
 
+mod advice;
 mod approval;
 mod booking;
+mod clear;
 pub(super) mod community;
 mod dry_run;
 mod layout;
@@ -27,6 +29,7 @@ use clap::Args;
 use super::support::client::Credentials;
 use super::table::thousands;
 use super::{Failure, call, text, totals};
+use server::client::Client;
 use server::outln;
 use survey::{Settings, Survey};
 
@@ -41,10 +44,11 @@ type Counts = BTreeMap<u64, u64>;
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
           gridseal import --dry-run --json readings.csv     a line of JSON for each value
-          gridseal import --no-guess --seal 2026/*.csv")]
+          gridseal import --no-guess --seal 2026/*.csv
+          gridseal import --clear mill --month 2026-11      undo the wrong imports of a meter")]
 pub(super) struct Import {
     /// The files.
-    #[arg(value_name = "FILE", required = true)]
+    #[arg(value_name = "FILE", required_unless_present = "clear")]
     files: Vec<PathBuf>,
     /// Book nothing, but save how the files are read, for --layout. Shows each series' total and average day to check it by.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seal", "json", "strict"])]
@@ -66,6 +70,8 @@ pub(super) struct Import {
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE", conflicts_with = "dry_run")]
     cluster: Option<PathBuf>,
+    #[command(flatten, next_help_heading = "Undoing an import")]
+    undo: clear::Options,
     #[command(flatten, next_help_heading = "Signing")]
     credentials: Credentials,
 }
@@ -75,7 +81,28 @@ impl Import {
         self.import().await.map_err(text::printable_failure)
     }
 
+    async fn connect(&self) -> Result<Client, Failure> {
+        let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
+        totals::connect(nodes, &self.credentials).await
+    }
+
+    async fn clear(&self, meter: &str) -> Result<(), Failure> {
+        let client = self.connect().await?;
+        let zone = self.settings.layout.time_zone.as_deref().unwrap_or("UTC");
+        let request = clear::Request {
+            meter,
+            period: self.undo.period(&client, zone).await?,
+            conflicts: &self.settings.conflicts,
+            seal: self.seal && seal_right::check(&client).await?,
+            json: self.json,
+        };
+        request.run(&client).await
+    }
+
     async fn import(self) -> Result<(), Failure> {
+        if let Some(meter) = &self.undo.clear {
+            return self.clear(meter).await;
+        }
         if let Some(target) = &self.save_layout {
             return save_layout::run(&self.files, self.settings.layout.options()?, target);
         }
@@ -100,8 +127,7 @@ impl Import {
         if self.dry_run {
             return dry_run::run(&files, review.may_overlap.then_some(&ranges), self.json);
         }
-        let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
-        let client = totals::connect(nodes, &self.credentials).await?;
+        let client = self.connect().await?;
         let seal = self.seal && seal_right::check(&client).await?;
         lookup::note_new_meters(&client, review.meters()).await?;
         let booked = booking::run(

@@ -10,8 +10,8 @@ use meters::overlap::{Amount, Channel, Fate, Verdict, compare, precedence};
 
 use super::super::table::thousands;
 use super::lookup::{Stored, Total};
-use super::registers;
 use super::window::{Entry, Window};
+use super::{advice, registers};
 
 /// Labels that the summary names one by one.
 const NAMED: usize = 20;
@@ -74,6 +74,8 @@ pub(super) struct Planner<'a> {
     fates: BTreeMap<(Fate, Arc<str>), (u64, u64)>,
     /// The labels among those under which a forwarder has booked.
     forwarded: BTreeSet<Arc<str>>,
+    /// The meters that had other values than the files, or values under other labels.
+    differing: BTreeSet<Arc<str>>,
     pub(super) new: u64,
     pub(super) changed: u64,
     pub(super) known: u64,
@@ -94,6 +96,7 @@ impl<'a> Planner<'a> {
             channels: BTreeMap::new(),
             fates: BTreeMap::new(),
             forwarded: BTreeSet::new(),
+            differing: BTreeSet::new(),
             new: 0,
             changed: 0,
             known: 0,
@@ -110,7 +113,12 @@ impl<'a> Planner<'a> {
         changes: &mut Vec<Change<'w>>,
     ) -> Result<(), Question> {
         let start = changes.len();
-        let confirmed = self.plan_values(window, cell, stored, changes)?;
+        let mut confirmed = self.plan_values(window, cell, stored, changes)?;
+        confirmed.extend(cleared_beside_measured(window, cell, stored));
+        if self.differs(window, cell, stored, &changes[start..]) {
+            self.differing.insert(Arc::clone(&window.meters[cell[0].meter]));
+        }
+
         if self.marks_flows {
             self.mark_flows(window, stored, start, changes);
         }
@@ -130,6 +138,20 @@ impl<'a> Planner<'a> {
             flow: None,
         }));
         Ok(())
+    }
+
+    /// Whether a total that may come from a wrong import is changed, or has energy under a label that the files lack here.
+    fn differs(&self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) -> bool {
+        stored.totals.iter().any(|total| {
+            let is_live = total.is_forwarded || registers::is_their_label(&total.label);
+            if is_live || stored.is_cleared(total) || self.conflicts.keep_label.contains(&total.label) {
+                return false;
+            }
+            let is_changed = changes
+                .iter()
+                .any(|change| change.label(window) == total.label && change.drawn() != total.drawn);
+            is_changed || total.drawn != 0 && !has_label(window, cell, &total.label)
+        })
     }
 
     /// Marks the values from `start` on, and clears what the readings that they replace have left, such as parts of 0.
@@ -164,7 +186,7 @@ impl<'a> Planner<'a> {
         &mut self,
         window: &Window,
         cell: &'w [Entry],
-        Stored {
+        stored @ Stored {
             totals, estimates, ..
         }: &Stored,
         changes: &mut Vec<Change<'w>>,
@@ -249,8 +271,18 @@ impl<'a> Planner<'a> {
             .filter(is_confirmed)
             .collect();
         for ((entry, amount), verdict) in cell.into_iter().zip(&new).zip(comparison.verdicts) {
+            // A cleared 0 is no value, so it doesn't match 1 Wh within the tolerance for rounding.
+            let refills = entry.drawn != 0
+                && stored.has_cleared()
+                && known
+                    .iter()
+                    .all(|known| known.drawn == 0 || !amount.overlaps(known));
             // A value that matched a total under another label must be booked after all if that total is cleared.
-            let verdict = if is_cleared { Verdict::Correction } else { verdict };
+            let verdict = if is_cleared || refills {
+                Verdict::Correction
+            } else {
+                verdict
+            };
             *match verdict {
                 Verdict::New => &mut self.new,
                 Verdict::Known if !confirmed.iter().any(|place| amount.overlaps(&known[*place])) => {
@@ -273,7 +305,7 @@ impl<'a> Planner<'a> {
         Ok(confirmed)
     }
 
-    /// What happens to values under other labels, a line for each label. Starts counting anew.
+    /// What happens to values under other labels, a line for each label, and to those outside the files. Starts counting anew.
     pub(super) fn take_lines(&mut self) -> Vec<String> {
         let fates = std::mem::take(&mut self.fates);
         let line = |((fate, label), (count, energy)): (&(Fate, Arc<str>), &(u64, u64))| {
@@ -299,8 +331,25 @@ impl<'a> Planner<'a> {
         if fates.len() > NAMED {
             lines.push(format!("{} more labels are affected", fates.len() - NAMED));
         }
+        lines.extend(advice::remaining_values(&std::mem::take(&mut self.differing)));
         lines
     }
+}
+
+fn has_label(window: &Window, cell: &[Entry], label: &str) -> bool {
+    cell.iter().any(|entry| *window.channel(entry).label == *label)
+}
+
+/// The places of the cleared totals under other labels than the cell's, if it has a measured value. Unless that confirms them, a wrong
+/// label would leave the epoch estimated for ever.
+fn cleared_beside_measured(window: &Window, cell: &[Entry], stored: &Stored) -> Vec<usize> {
+    if cell.iter().all(|entry| entry.estimated) {
+        return Vec::new();
+    }
+    let is_beside = |total: &Total| stored.is_cleared(total) && !has_label(window, cell, &total.label);
+    (0..stored.totals.len())
+        .filter(|place| is_beside(&stored.totals[*place]))
+        .collect()
 }
 
 /// Refuses changes of one meter and epoch that would bring back a value that has been corrected.

@@ -332,6 +332,31 @@ impl Entry {
 }
 
 impl Window {
+    /// A window without files, in which one meter has an unlabelled 0 in each of these ascending epochs.
+    pub(super) fn of_zeros(meter: &str, epochs: impl Iterator<Item = u64>) -> Self {
+        let mut channel = Channel::labelled("");
+        channel.meter = tidy(meter).into();
+        let zero = |epoch| Entry {
+            epoch,
+            drawn: 0,
+            meter: 0,
+            source: 0,
+            order: 0,
+            issued: 0,
+            estimated: true,
+        };
+        Self {
+            entries: epochs.map(zero).collect(),
+            meters: vec![Arc::clone(&channel.meter)],
+            sources: vec![Source { channel, file: 0 }],
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn channels(&self) -> impl Iterator<Item = &Channel> {
+        self.sources.iter().map(|source| &source.channel)
+    }
+
     /// The values of this entry's meter and epoch that lost by their file's name, each with the winner's file.
     pub(super) fn lost_by_name(&self, cell: &Entry) -> impl Iterator<Item = &(Entry, usize)> {
         let start = (self.lost_by_name)

@@ -1,0 +1,51 @@
+//! Tells users what they need in order to correct an import.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::window::Window;
+use crate::cli::support::program_name::{as_called, quoted};
+
+/// The number of meters or labels that a list names.
+const MAX_NAMED: usize = 5;
+
+/// Names the labels of a window's values, since only a value with the same label corrects one.
+pub(super) fn labels(window: &Window) -> String {
+    let mut meters = BTreeMap::<&str, BTreeSet<Arc<str>>>::new();
+    for channel in window.channels() {
+        meters
+            .entry(&channel.label)
+            .or_default()
+            .insert(Arc::clone(&channel.meter));
+    }
+
+    let labels = meters
+        .iter()
+        .map(|(label, meters)| format!("{label:?} ({})", list(meters.iter())));
+    format!("labels of the files' values: {}", list(labels))
+}
+
+/// Says that an import doesn't replace all that these meters had. `None` without any meter.
+pub(super) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
+    let first = meters.first()?;
+    let meter = if meters.len() == 1 {
+        quoted(first)
+    } else {
+        "METER".to_owned()
+    };
+    Some(format!(
+        "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `{} {meter} --from DAY \
+         --to DAY --zone ZONE` for its whole period, and then import all right files of that period",
+        list(meters.iter()),
+        as_called("gridseal import --clear")
+    ))
+}
+
+fn list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
+    let more = items.len().saturating_sub(MAX_NAMED);
+    let named = Vec::from_iter(items.take(MAX_NAMED).map(|item| item.to_string())).join(", ");
+    if more == 0 {
+        return named;
+    }
+    format!("{named} and {more} more")
+}

@@ -1,0 +1,314 @@
+//! `gridseal import --clear`: sets a meter's totals in a period to 0.
+//!
+//! Each 0 is marked as an estimate, because a plain one would pass as measured and block later estimates.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use clap::{ArgGroup, Args};
+use meters::{Clock, EPOCH_SECONDS};
+use protocol::id_text::quoted_id;
+use serde_json::json;
+
+use super::approval::Remainder;
+use super::lookup::{Lookup, Stored, Total, batches, new_meters};
+use super::plan::{Change, Conflicts};
+use super::registers;
+use super::sending::Sender;
+use super::window::{Entry, Window, tidy};
+use crate::cli::progress::Progress;
+use crate::cli::support::epoch_clock::{EpochClock, LAST};
+use crate::cli::support::program_name::as_called;
+use crate::cli::table::thousands;
+use crate::cli::{Failure, call, text};
+use server::bill::Period;
+use server::client::Client;
+use server::outln;
+
+/// The options that need files. They are refused, because one such as `--flow` would seem to limit what is cleared.
+const FILE_OPTIONS: [&str; 25] = [
+    "files",
+    "save_layout",
+    "dry_run",
+    "skip_bad",
+    "fuse",
+    "replace_measured",
+    "override_readings",
+    "stamp",
+    "dates",
+    "time_format",
+    "decimal",
+    "unit",
+    "flow",
+    "step_minutes",
+    "counter",
+    "max_kw",
+    "restarts",
+    "count_at",
+    "hold",
+    "meter",
+    "peak_kw",
+    "first_day",
+    "layout",
+    "strict",
+    "no_guess",
+];
+
+// This struct has no doc comment, because clap would put it at the top of the command's help.
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("period").args(["month", "from"]))]
+pub(super) struct Options {
+    /// Undo wrong imports: set this meter's values in a period to 0, until you import the right ones. Register readings and a
+    /// forwarder's totals stay. The period is in UTC, unless you give --time-zone.
+    #[arg(long, value_name = "METER", requires = "period", conflicts_with_all = FILE_OPTIONS)]
+    pub(super) clear: Option<String>,
+    /// The calendar month to clear, such as 2026-11.
+    #[arg(long, value_name = "YYYY-MM", requires = "clear", conflicts_with_all = ["files", "to"])]
+    month: Option<String>,
+    /// The first day (2026-11-01) or epoch to clear, or the time at which the period begins (2026-11-01T06:00).
+    #[arg(long, value_name = "WHEN", requires_all = ["clear", "to"], conflicts_with = "files")]
+    from: Option<String>,
+    /// The last day or epoch to clear, or the time at which the period ends. `last` is the newest epoch that has ended.
+    #[arg(long, value_name = "WHEN", requires = "from", conflicts_with = "files")]
+    to: Option<String>,
+}
+
+impl Options {
+    pub(super) async fn period(&self, client: &Client, zone: &str) -> Result<Period, Failure> {
+        let last = EpochClock::fetch(client).await?.last().unwrap_or(0).to_string();
+        let edges = [&self.from, &self.to].map(|edge| match edge.as_deref() {
+            Some(LAST) => Some(last.as_str()),
+            other => other,
+        });
+        Period::parse(
+            self.month.as_deref(),
+            edges.into(),
+            zone,
+            EPOCH_SECONDS.unsigned_abs() * 1_000,
+        )
+        .map_err(|error| Failure::Usage(format!("--{error}")))
+    }
+}
+
+/// What to clear.
+pub(super) struct Request<'a> {
+    pub(super) meter: &'a str,
+    pub(super) period: Period,
+    pub(super) conflicts: &'a Conflicts,
+    pub(super) seal: bool,
+    pub(super) json: bool,
+}
+
+impl Request<'_> {
+    pub(super) async fn run(&self, client: &Client) -> Result<(), Failure> {
+        // A mistyped meter must not pass for one without values.
+        let id = tidy(self.meter);
+        if !new_meters(client, std::iter::once(&*id)).await?.is_empty() {
+            return Err(Failure::Refused(format!(
+                "the ledger has no meter {}; nothing was cleared. --clear takes a meter's id, not its file",
+                quoted_id(&id)
+            )));
+        }
+
+        let whole = Window::of_zeros(self.meter, self.period.range());
+        let lookup = Lookup::new(client, &whole).await?;
+        let plan = self.plan(&lookup, &whole).await?;
+        for ((label, fate), sum) in &plan.sums {
+            let energy = thousands(sum.energy);
+            text::note(&format!(
+                "label {label:?}, {} ({energy} Wh): {}",
+                values(sum.count),
+                fate.describe()
+            ));
+        }
+
+        self.note_neighbours(&lookup).await?;
+
+        // Sealing the period's other epochs could bill firm contracts ahead of time.
+        let window = Window::of_zeros(self.meter, plan.epochs.iter().copied());
+        let progress = Progress::new("quarter-hours", plan.epochs.len() as u64);
+        let mut sender = Sender::new(client, &progress).await;
+        let sent = if self.seal {
+            sender
+                .book_and_seal(&window, &plan.changes, &lookup.up_to_date)
+                .await
+        } else {
+            sender.book(&window, &plan.changes).await
+        };
+        progress.finish();
+
+        if let Some(batch) = sender.waiting.get() {
+            let lookup = Lookup::new(client, &window).await?;
+            let mut remainder = Remainder::default();
+            remainder.add(&window, &self.plan(&lookup, &window).await?.changes)?;
+            if let Some(message) = remainder.request(client, batch).await? {
+                return Err(Failure::Refused(message));
+            }
+        }
+        sent?;
+        self.report(&plan, sender.sealed)
+    }
+
+    async fn plan<'w>(&self, lookup: &Lookup<'_>, window: &'w Window) -> Result<Plan<'w>, Failure> {
+        let mut plan = Plan::default();
+        for entries in batches(&window.entries) {
+            let totals = lookup.totals(entries).await?;
+            for entry in entries {
+                if let Some(stored) = totals.get(&(entry.epoch, entry.meter)) {
+                    plan.add(entry, stored, self.conflicts);
+                }
+            }
+        }
+        Ok(plan)
+    }
+
+    /// A wrong time zone shifts values out of their days, so a period may easily miss some of them.
+    async fn note_neighbours(&self, lookup: &Lookup<'_>) -> Result<(), Failure> {
+        let epochs = self.period.range();
+        for (side, epoch) in [
+            ("before", epochs.start.checked_sub(1)),
+            ("after", Some(epochs.end)),
+        ] {
+            let Some(epoch) = epoch else { continue };
+            let stored = lookup.read_journal(&tidy(self.meter), epoch).await?;
+            let remains =
+                |total: &Total| !stored.is_cleared(total) && Fate::of(total, self.conflicts) == Fate::Cleared;
+            if stored.totals.iter().any(remains) {
+                text::note(&format!(
+                    "note: the meter also has values right {side} this period. If they are wrong too, clear a longer one"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn report(&self, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
+        let cleared = plan.count(|fate| fate == Fate::Cleared);
+        if self.json {
+            let kept = plan.count(|fate| fate != Fate::Cleared);
+            return call::print(
+                &json!({"cleared": cleared, "kept": kept, "sealedEpochs": sealed}),
+                true,
+            );
+        }
+
+        let clock = Clock::of(Some(&self.period.zone));
+        let epochs = self.period.range();
+        outln!(
+            "Cleared {} of {} from {} to {} ({}).",
+            values(cleared),
+            text::printable(self.meter),
+            clock.moment(epochs.start),
+            clock.moment(epochs.end),
+            self.period.zone
+        );
+        if let (Some(first), Some(last)) = (plan.epochs.first(), plan.epochs.last()) {
+            text::note("Cleared values count as estimates of 0 until you import the right ones.");
+            if !self.seal {
+                text::note(&as_called(&format!(
+                    "After that, run `gridseal seal --from {first} --to {last}`, unless the nodes seal automatically."
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn values(count: u64) -> String {
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{} value{plural}", thousands(count.into()))
+}
+
+/// Whether a total is cleared, or why it is kept.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fate {
+    Cleared,
+    KeptByOption,
+    Reading,
+    Forwarded,
+    PerhapsForwarded,
+}
+
+impl Fate {
+    fn of(total: &Total, conflicts: &Conflicts) -> Self {
+        if conflicts.keep_label.contains(&total.label) {
+            Self::KeptByOption
+        } else if registers::is_their_label(&total.label) {
+            Self::Reading
+        } else if total.is_forwarded {
+            Self::Forwarded
+        } else if registers::is_forwarded(total) && !conflicts.replace_label.contains(&total.label) {
+            Self::PerhapsForwarded
+        } else {
+            Self::Cleared
+        }
+    }
+
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Cleared => "to be cleared",
+            Self::KeptByOption => "kept, because of --keep-label",
+            Self::Reading => "kept, because register readings book under this label",
+            Self::Forwarded => "kept, because a forwarder booked them",
+            Self::PerhapsForwarded => {
+                "kept, because forwarders book under this label. If they came from a file, name the label with --replace-label"
+            }
+        }
+    }
+}
+
+#[derive(Default)]
+struct Sum {
+    count: u64,
+    /// Watt-hours in either direction.
+    energy: i128,
+}
+
+#[derive(Default)]
+struct Plan<'w> {
+    changes: Vec<Change<'w>>,
+    /// The epochs with cleared totals, including those that an interrupted run has cleared but not sealed.
+    epochs: Vec<u64>,
+    /// By label and fate, without the totals that were cleared before.
+    sums: BTreeMap<(String, Fate), Sum>,
+}
+
+impl<'w> Plan<'w> {
+    /// Adds the changes for one epoch. Epochs must come in order.
+    fn add(&mut self, entry: &'w Entry, stored: &Stored, conflicts: &Conflicts) {
+        let zero = |label: &str, old| Change {
+            entry,
+            clear: Some(Arc::from(label)),
+            old,
+            flow: None,
+        };
+        let start = self.changes.len();
+        let mut estimates = stored.estimates.clone();
+        for total in stored.totals.iter().filter(|total| !stored.is_cleared(total)) {
+            let fate = Fate::of(total, conflicts);
+            let sum = self.sums.entry((total.label.clone(), fate)).or_default();
+            sum.count += 1;
+            sum.energy += i128::from(total.drawn).abs();
+
+            if fate == Fate::Cleared {
+                self.changes.push(zero(&total.label, total.drawn));
+                estimates.add(&total.label, -total.drawn);
+                self.changes
+                    .extend(estimates.mark(&total.label, true).map(|mark| zero(&mark, 0)));
+            }
+        }
+
+        let is_changed = self.changes.len() > start;
+        if is_changed {
+            self.changes.push(zero(&stored.next_clear_mark(), 0));
+        }
+        if is_changed || stored.has_cleared() {
+            self.epochs.push(entry.epoch);
+        }
+    }
+
+    fn count(&self, is_wanted: impl Fn(Fate) -> bool) -> u64 {
+        let sums = self.sums.iter().filter(|((_, fate), _)| is_wanted(*fate));
+        sums.map(|(_, sum)| sum.count).sum()
+    }
+}

@@ -1,0 +1,149 @@
+//! Undoing wrong imports, and the notes that lead there.
+
+use serde_json::{Value, json};
+
+use super::estimates::{LOCATION, message};
+use super::{FIRST, Node, table};
+use crate::common::cluster::SOON;
+use crate::common::{eventually, gridseal};
+
+impl Node {
+    /// Clears the day of [`FIRST`], and returns the counts and the notes.
+    #[track_caller]
+    fn clear(&self, meter_and_options: &str) -> (Value, String) {
+        let day = "--from 2025-03-04 --to 2025-03-04 --zone Europe/Vienna";
+        let (out, notes) = self.command(&format!("import --json {day} --clear {meter_and_options}"));
+        (serde_json::from_str(&out).expect("JSON"), notes)
+    }
+
+    /// The kWh drawn and fed in on the final bill of the first quarter-hours, and whether it names estimates.
+    fn billed(&self, meter: &str, quarters: u64) -> Value {
+        let request = json!({"assetId": meter, "from": FIRST, "to": FIRST + quarters - 1});
+        let period = eventually("a final bill", SOON, || {
+            let answer = self.0.ok(1, "balancing.bill", &request);
+            (answer["bill"]["final"] == true).then(|| answer["bill"]["period"].clone())
+        });
+        assert!(!period["metered"].to_string().contains('#'), "{period}");
+        let remarks = period["remarks"].as_array().expect("a list");
+        let is_estimated = remarks.iter().any(|remark| remark["remark"] == "estimated");
+        json!([period["drawnKwh"], period["fedInKwh"], is_estimated])
+    }
+}
+
+#[test]
+fn clearing_and_importing_again_bills_the_right_file_alone() {
+    let node = Node::start();
+    // The last value is within the tolerance for rounding of a cleared 0.
+    let right = table("Verbrauch (kWh)", &["2,0000", "0,0000", "0,0011"]);
+    for heading in ["Verbrauch", "Bezug", "Einspeisung"] {
+        let options = ["--seal", "--meter", heading];
+        let wrong = table(&format!("{heading} (kWh)"), &["0,000", "3,000", "4,000", "5,000"]);
+        let (_, notes) = node.import(&options, &[&wrong]);
+        assert!(notes.contains(&format!("\"{heading}\" ({heading})")), "{notes}");
+        assert!(!notes.contains("--clear"), "{notes}");
+        let (_, notes) = node.import(&options, &[&right]);
+        assert!(notes.contains(&format!("--clear {heading} ")), "{notes}");
+
+        for _ in 0..2 {
+            assert_ne!(node.clear(heading).0["cleared"], 0);
+            let (again, _) = node.clear(&format!("{heading} --seal"));
+            assert_eq!(again["cleared"], 0);
+            assert_eq!(node.billed(heading, 4), json!(["0.000", "0.000", true]));
+
+            let (_, notes) = node.import(&options, &[&right]);
+            assert!(!notes.contains("--clear"), "{notes}");
+            assert_eq!(
+                node.billed(heading, 3),
+                json!(["2.001", "0.000", false]),
+                "{heading}"
+            );
+            assert_eq!(node.billed(heading, 4), json!(["2.001", "0.000", true]));
+        }
+    }
+}
+
+#[test]
+fn estimates_refill_cleared_values_and_a_files_own_estimate_of_0_stays_one() {
+    let node = Node::start();
+    node.import(&["--seal"], &[&message(5, true, 0)]);
+    let feed_in = table("Einspeisung (kWh)", &["1,000", "1,000"]);
+    node.import(&["--seal", "--meter", LOCATION], &[&feed_in]);
+    assert_eq!(node.billed(LOCATION, 2), json!(["0.000", "2.000", true]));
+
+    node.import(&[], &[&message(6, false, 9)]);
+    node.clear(LOCATION);
+    node.import(&["--seal"], &[&message(5, true, 3)]);
+    assert_eq!(node.billed(LOCATION, 2), json!(["6.000", "0.000", true]));
+}
+
+#[test]
+fn clearing_keeps_and_names_live_values_and_other_periods() {
+    let node = Node::start();
+    for (label, drawn) in [
+        ("virtual_1", 1),
+        ("live", 2),
+        ("measured#1 forwarder 5c0ffee1 live", 0),
+        ("drawn", 4),
+        ("own", 8),
+        ("wrong", 16),
+    ] {
+        node.set("mill", label, drawn);
+    }
+    node.set("barn", "wrong", 32);
+    node.command(&format!(
+        "call balancing.setSettlement meterId=mill epoch={} drawn=64Wh label=wrong",
+        FIRST + 96
+    ));
+
+    let (counts, notes) = node.clear("mill --keep-label own");
+    assert_eq!(counts, json!({"cleared": 1, "kept": 4, "sealedEpochs": 0}));
+    for named in ["\"virtual_1\"", "\"live\"", "\"drawn\"", "\"own\"", "right after"] {
+        assert!(notes.contains(named), "{named}: {notes}");
+    }
+    assert_eq!(node.metered("mill", 0), [15, 0]);
+
+    node.clear("mill --replace-label drawn");
+    assert_eq!(node.metered("mill", 0), [3, 0]);
+    assert_eq!(node.metered("mill", 96), [64, 0]);
+    assert_eq!(node.metered("barn", 0), [32, 0]);
+    assert_eq!(
+        node.0.cli(&["import", "--clear", "mil", "--month", "2025-03"]).0,
+        1
+    );
+}
+
+#[test]
+fn clearing_needs_a_period_and_takes_no_files() {
+    for line in [
+        "import --clear mill",
+        "import --clear mill --from 1",
+        "import --clear mill --month 2025-03 a.csv",
+        "import --clear mill --month 2025-03 --dry-run",
+        "import --clear mill --month 2025-03 --flow drawn",
+        "import a.csv --from 1 --to 2",
+        "import a.csv --month 2025-03",
+    ] {
+        let (code, _, error) = gridseal(&Vec::from_iter(line.split(' ')));
+        assert!(code == 2 && error.contains("Usage:"), "{line}: {error}");
+    }
+}
+
+#[test]
+fn a_call_names_the_label_that_its_value_adds_to() {
+    let node = Node::start();
+    node.set("mill", "consumption", 1000);
+    for (value, is_named) in [
+        ("drawn=900Wh label=consumption", false),
+        ("drawn=-400Wh label=production", false),
+        ("drawn=400Wh label=meter", true),
+    ] {
+        let (_, notes) = node.command(&format!(
+            "call balancing.setSettlement meterId=mill epoch={FIRST} {value}"
+        ));
+        assert_eq!(
+            notes.contains("900 Wh under the label \"consumption\""),
+            is_named,
+            "{notes}"
+        );
+    }
+}

@@ -1,0 +1,62 @@
+//! What `seal` and `import --seal` leave alone or warn of.
+
+use serde_json::json;
+
+use super::{FIRST, Node, table};
+
+#[test]
+fn a_capped_pool_is_resealed_only_in_epochs_that_have_changed() {
+    let node = Node::start();
+    let terms = format!(
+        "assetId=roof direction=to energy=10kWh delivery=shared price=10ct priority=1 valid_from={FIRST}"
+    );
+    node.command(&format!(
+        "call contract.add contractId=capped partnerId=mill energy_total=20kWh {terms}"
+    ));
+    node.command(&format!(
+        "call contract.add contractId=open partnerId=barn {terms}"
+    ));
+    let barn = table("Verbrauch (kWh)", &["10", "10", "10", "0"]);
+    node.import(&["--meter", "roof"], &[&table("Einspeisung (kWh)", &["10"; 4])]);
+    node.import(&["--meter", "mill"], &[&table("Verbrauch (kWh)", &["10"; 4])]);
+    node.import(&["--meter", "barn"], &[&barn]);
+
+    let seal = || {
+        node.command(&format!("seal --from {FIRST} --to {} --time-zone UTC", FIRST + 3))
+            .0
+    };
+    let delivered = || node.0.ok(1, "contract.get", &json!({"contractId": "open"}))["balanced"].clone();
+    assert!(seal().starts_with("4 of 4"));
+    assert!(seal().starts_with("0 of 4"));
+    node.import(&["--meter", "barn", "--seal"], &[&barn]);
+    assert_eq!(delivered(), 15_000);
+
+    node.set("barn", "Verbrauch", 0);
+    assert!(seal().starts_with("1 of 4"));
+    assert_eq!(delivered(), 10_000);
+    node.command(&format!(
+        "call contract.cancel contractId=open valid_from={FIRST}"
+    ));
+    seal();
+    assert_eq!(delivered(), 0);
+}
+
+#[test]
+fn sealing_warns_of_years_that_are_read_as_empty_epochs() {
+    let node = Node::start();
+    for _ in 0..2 {
+        assert!(
+            node.command("seal --from 2026 --to 2027")
+                .1
+                .contains("begins at 1970-01-22")
+        );
+    }
+    assert!(
+        !node
+            .command("seal --from 1934492 --to 1934493")
+            .1
+            .contains("warning")
+    );
+    node.command("call balancing.setSettlement meterId=mill epoch=2027 drawn=1kWh label=meter");
+    assert!(!node.command("seal --from 2026 --to 2027").1.contains("warning"));
+}
