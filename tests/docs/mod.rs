@@ -68,6 +68,12 @@ fn a_ppa_is_corrected_repriced_reordered_and_ended() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn two_meter_files_become_an_invoice_despite_a_wrong_import() {
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/own-files.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn five_nodes_wait_for_the_fourth_signature() {
     let (_, steps) = Page::read("docs/start.md").split_at(FIVE_NODES);
     Shell::new(&Plan::nodes(5).prepare()).run_beside_up(&steps);
@@ -150,7 +156,14 @@ fn the_guide_to_merit_order_shows_what_its_study_delivers() {
 #[ignore = "slow: run by `.ci/release sim`"]
 fn the_readme_and_the_tutorials_work_in_a_row_in_one_directory() {
     let mut joined = first_steps();
-    for name in ["concepts", "ppas", "simulator", "study", "guides/invoices"] {
+    for name in [
+        "concepts",
+        "ppas",
+        "own-files",
+        "simulator",
+        "study",
+        "guides/invoices",
+    ] {
         joined = joined.followed_by(&Page::read(&format!("docs/{name}.md")));
     }
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&joined);
