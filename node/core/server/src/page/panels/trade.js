@@ -45,10 +45,12 @@ let isFresh = false
 
 async function submit(event) {
   event.preventDefault()
+  if (button.hasAttribute('aria-disabled')) return
   const values = wanted()
   if (!values.seller || !values.buyer || values.seller === values.buyer) return say('The seller and the buyer need two different names.', 'bad')
   const fields = Object.fromEntries(Object.entries(inputs).map(([key, { value }]) => [key, value]))
-  button.disabled = true
+  // A disabled button would lose the keyboard's focus.
+  button.setAttribute('aria-disabled', 'true')
   say('Sealing …', 'soft')
   try {
     trade = await book(values, isCorrection(values) ? trade.epoch : undefined)
@@ -58,7 +60,7 @@ async function submit(event) {
   } catch (error) {
     say(error.message, 'bad')
   }
-  button.disabled = false
+  button.removeAttribute('aria-disabled')
   relabel()
   dispatchEvent(new Event('acted'))
 }
