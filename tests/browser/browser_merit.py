@@ -11,7 +11,7 @@ from pathlib import Path
 
 from browser_live import FLAGS, NOON, call
 from browser_trade import EVIL, fits
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import Page, expect, sync_playwright
 
 
 def sell(url, contract, seller, buyer, ct=20, **terms):
@@ -124,6 +124,35 @@ def versions(page, url, _folder):
     shows(page, ("spare", "inn2 kWh"), ("sun", "shop1 kWh30 ct/kWh30 ct"), rest)
 
 
+def generated(page: Page, url: str, _folder: Path) -> None:
+    """A community's and a study's contracts take a line each, and no view shows their placeholders."""
+    sell(url, "elm/1/river", "elm/sales/weir", "elm/member/mill", 0, energy=2**32)
+    for group in ("Oak 0123abcd", "Oak 4567cdef"):
+        sell(url, f"{group} / agreement 1", f"{group} / A / fed in", f"{group} / B / drawn", 17, energy=2**40)
+    seal(url, NOON + 3, **{"elm/sales/weir": -3000, "elm/member/mill": 2000})
+    page.goto(f"{url}/#/contracts")
+    expect(page.get_by_role("main")).to_contain_text("The study Oak has 2 contracts.The community elm has 1 contract.")
+    rows = page.get_by_role("row")
+    expect(rows.filter(has_text="bread")).to_be_visible()
+    expect(rows.filter(has_text=re.compile("elm|Oak"))).to_have_count(0)
+
+    page.get_by_role("link", name="Show all contracts").click()
+    expect(rows.filter(has_text="river")).to_contain_text("no limit–")
+    expect(rows.filter(has_text="0123abcd")).to_contain_text("no limit17.0")
+    page.get_by_role("link", name="weir").click()
+    shows(page, ("elm/1/riverelm/member/mill2 kWh––",), ("the rest",))
+
+
+def keyboard(page: Page, url: str, _folder: Path) -> None:
+    """The button keeps the focus while its trade is sealed."""
+    page.goto(url)
+    button = page.locator("#trade-seal")
+    button.press("Enter")
+    expect(page.locator("#result-1")).to_contain_text("2.5 kWh for 50 ct")
+    expect(button).to_be_enabled()
+    expect(button).to_be_focused()
+
+
 def main(url, folder):
     troubles = []
     with sync_playwright() as playwright:
@@ -132,7 +161,7 @@ def main(url, folder):
         page.set_default_timeout(60_000)
         expect.set_options(timeout=60_000)
         page.on("pageerror", lambda error: troubles.append(str(error)))
-        for step in (reorder, invoice, fixed_places, versions):
+        for step in (reorder, invoice, fixed_places, versions, generated, keyboard):
             step(page, url, Path(folder).resolve())
         browser.close()
     assert not troubles, troubles

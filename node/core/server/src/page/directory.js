@@ -1,9 +1,13 @@
 // The lists of all assets and all contracts that the reader may see, a page at a time.
 
-import { ROOT, assetLink, energy, flow, genesis, h, moment, read, table, to } from './base.js'
+import { ROOT, assetLink, energy, flow, genesis, h, moment, number, plural, read, table, to } from './base.js'
+import { hasLimit, hasPrice, originOf } from './generated.js'
 import { CENT } from './money.js'
 
 const PAGE = 100
+/** The user's own contracts are sought in batches, and only among the first of a long list. */
+const BATCH = 1000
+const MAX_SEARCHED = 10_000
 
 /** The assets that one draws from and delivers to. From rules 2 on, a rule with one side uses it for both. */
 export function upstreams({ balancerule: rule }, rules) {
@@ -29,19 +33,19 @@ export function contractTable(contracts, ms) {
     one.contractId,
     one.direction === 'to' ? flow(one.assetId, one.partnerId) : flow(one.partnerId, one.assetId),
     validity(one),
-    energy(limitOf(one)),
-    (one.price / CENT).toLocaleString(undefined, { minimumFractionDigits: 1, maximumFractionDigits: 4 }),
+    hasLimit(one) ? energy(limitOf(one)) : 'no limit',
+    hasPrice(one) ? (one.price / CENT).toLocaleString(undefined, { minimumFractionDigits: 1, maximumFractionDigits: 4 }) : '–',
   ]))
 }
 
-/** One page of a list. `items` has one more than fits if there is a next page. */
-function listView(title, about, offset, items, drawTable) {
+/** One page of a list. `items` has one more than fits if there is a next page. `suffix` ends the addresses of the other pages. */
+function listView(title, about, offset, items, drawTable, { suffix = '', none } = {}) {
   const path = title.toLowerCase()
-  const turn = (label, start) => h('a', { class: 'button', href: `#/${path}/${start}` }, label)
+  const turn = (label, start) => h('a', { class: 'button', href: `#/${path}/${start}${suffix}` }, label)
   const draw = () => [
     h('h1', {}, title),
     h('p', { class: 'soft' }, about),
-    h('section', { 'aria-label': title }, items.length ? drawTable(items.slice(0, PAGE)) : h('p', {}, `There are no ${path} to show.`)),
+    h('section', { 'aria-label': title }, items.length ? drawTable(items.slice(0, PAGE)) : h('p', {}, none ?? `There are no ${path} to show.`)),
     h('div', { class: 'steps' }, offset > 0 && turn('← Previous', Math.max(0, offset - PAGE)), items.length > PAGE && turn('Next →', offset + PAGE)),
   ]
   return { title, data: items, draw }
@@ -53,8 +57,47 @@ export async function assets(offset = 0) {
   return listView('Assets', about, Number(offset), found, shown => assetTable(shown, rules))
 }
 
-export async function contracts(offset = 0) {
-  const [found, { epoch_ms: ms }] = await Promise.all([read('contract.list', { offset, limit: PAGE + 1 }), genesis()])
-  const about = 'A contract sells energy from one asset to another at a fixed price.'
-  return listView('Contracts', about, Number(offset), found.map(termsOf), shown => contractTable(shown, ms))
+/** Reads contracts until it has this many of the user's own, and counts the generated ones by their origin. */
+async function readOwn(wanted) {
+  const own = []
+  const counts = new Map()
+  let isComplete = false
+  for (let offset = 0; !isComplete && own.length < wanted && offset < MAX_SEARCHED; offset += BATCH) {
+    const batch = await read('contract.list', { offset, limit: BATCH })
+    for (const contract of batch) {
+      const origin = originOf(contract)
+      if (origin) counts.set(origin, (counts.get(origin) ?? 0) + 1)
+      else own.push(termsOf(contract))
+    }
+    isComplete = batch.length < BATCH
+  }
+  return { own, counts, isComplete }
+}
+
+const ABOUT_CONTRACTS = 'A contract sells energy from one asset to another at a fixed price.'
+
+async function ownContracts(offset, drawTable) {
+  const end = offset + PAGE + 1
+  const { own, counts, isComplete } = await readOwn(end)
+  const lines = [...counts].map(([origin, count]) => `${origin} has ${isComplete ? '' : 'at least '}${plural(count, 'contract')}.`)
+  if (!isComplete && own.length < end) lines.push(`This list covers only the first ${number(MAX_SEARCHED)} contracts.`)
+
+  const none = lines.length > 0 ? 'Only generated contracts were found.' : undefined
+  const list = listView('Contracts', ABOUT_CONTRACTS, offset, own.slice(offset, end), drawTable, { none })
+  const draw = () => [
+    list.draw(),
+    lines.map(line => h('p', {}, line)),
+    lines.length > 0 && h('p', {}, h('a', { href: '#/contracts/0/all' }, 'Show all contracts')),
+  ]
+  return { ...list, data: [list.data, lines], draw }
+}
+
+export async function contracts(offset = 0, which = 'own') {
+  const { epoch_ms: ms } = await genesis()
+  const drawTable = shown => contractTable(shown, ms)
+  if (which !== 'all') return ownContracts(Number(offset), drawTable)
+
+  const found = await read('contract.list', { offset, limit: PAGE + 1 })
+  const about = `${ABOUT_CONTRACTS} Where no price is shown, the community file has it.`
+  return listView('Contracts', about, Number(offset), found.map(termsOf), drawTable, { suffix: '/all' })
 }

@@ -3,6 +3,7 @@
 import { ROOT, assetLink, energy, flow, genesis, h, name, number, plural, quoted, read, section, span, state, table, to } from './base.js'
 import { readAwaiting } from './certificate.js'
 import { flows } from './chart.js'
+import { hasPrice } from './generated.js'
 import { amount, cost, rate } from './money.js'
 
 function called(party, group) {
@@ -48,7 +49,8 @@ export function trades({ epoch, contracts, deliveries }) {
     h('p', {}, `${many} delivered ${energy(sum)}${worth ? ` for ${amount(worth)}` : ''}.`),
     chart('Deliveries by contract', names, list, undefined, place => { location.hash = to.asset(names[place], epoch) }),
     h('details', { id: 'trades' }, h('summary', {}, 'As a table'), table(['contract', 'from → to', '#energy', '#price', '#amount'],
-      deliveries.map((one, at) => [one.contractId, flow(...sides[at], epoch), energy(one.energy), rate(one.price), amount(cost(one.energy, one.price))]))),
+      deliveries.map((one, at) => [one.contractId, flow(...sides[at], epoch), energy(one.energy),
+        ...hasPrice(one) ? [rate(one.price), amount(cost(one.energy, one.price))] : ['–', '–']]))),
   ]
 }
 

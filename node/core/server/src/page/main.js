@@ -1,6 +1,6 @@
 // Addresses, and what moves: `#/`, `#/before/EPOCH`, `#/epoch/EPOCH/GROUP`, `#/asset/ID/EPOCH/VERSION`, `#/find/TEXT`,
 // `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`,
-// `#/assets/OFFSET`, `#/contracts/OFFSET`.
+// `#/assets/OFFSET`, `#/contracts/OFFSET`, `#/contracts/OFFSET/all`.
 
 import { ZONE, cluster, genesis, h, number, time } from './base.js'
 import { asset } from './asset.js'

@@ -42,6 +42,7 @@ const FILES: &[(&str, &str, &str)] = &[
     embed!("download.js", SCRIPT),
     embed!("epoch.js", SCRIPT),
     embed!("events.js", SCRIPT),
+    embed!("generated.js", SCRIPT),
     embed!("gesture.js", SCRIPT),
     embed!("home.js", SCRIPT),
     embed!("live.js", SCRIPT),

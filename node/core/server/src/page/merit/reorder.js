@@ -1,9 +1,7 @@
 // Lets the user of a development cluster move a seller's PPAs, and seal the epoch with the new order.
 
 import { h, read, to, write } from '../base.js'
-
-/** The ids of the assets whose contracts a community's file defines. */
-const OF_COMMUNITY = /^[^/]*\/(community|(member|house|sales|surplus)\/[^/]*)$/
+import { OF_COMMUNITY } from '../generated.js'
 
 /** The state of the user's last step. It outlasts redraws, and belongs to one asset and epoch. */
 let step = {}

@@ -2,6 +2,7 @@
 
 import { assetLink, energy, h, moment, plural, section, table } from '../base.js'
 import { contractTable, limitOf } from '../directory.js'
+import { hasLimit, hasPrice } from '../generated.js'
 import { amount, rate } from '../money.js'
 import { MOST_CONTRACTS } from './order.js'
 import { isMovable, moveButtons, sealControls, stepOf, whyFixed } from './reorder.js'
@@ -36,11 +37,13 @@ function orderTable(side, contracts, order, { seal, ms }, movable) {
     return small(why || (seal ? `see the ${side.other}` : 'not sealed yet'))
   }
   const terms = contract => [
-    DELIVERIES[contract.delivery], `up to ${energy(limitOf(contract))}`, movable.length > 0 && !contract.isOwn && 'ranked by the buyer',
+    DELIVERIES[contract.delivery], hasLimit(contract) && `up to ${energy(limitOf(contract))}`,
+    movable.length > 0 && !contract.isOwn && 'ranked by the buyer',
   ].filter(Boolean).join(', ')
   const rows = contracts.map((contract, place) => [
     `${place + 1}`, [h('b', {}, contract.contractId), small(terms(contract))], assetLink(contract.other, epoch), delivered(contract),
-    rate(contract.price), contract.amount !== undefined && amount(contract.amount), movable.includes(contract) && moveButtons(order, movable, contract),
+    ...hasPrice(contract) ? [rate(contract.price), contract.amount !== undefined && amount(contract.amount)] : ['–', '–'],
+    movable.includes(contract) && moveButtons(order, movable, contract),
   ])
   if (surplus !== undefined) rows.push(['', 'the rest', assetLink(seal[`upstream_${side.way}`], epoch), share(rest, 'rest'), '', '', ''])
   const head = ['no.', 'PPA', side.other, 'delivered', '#price', '#amount', ...movable.length > 0 ? ['#move'] : []]
