@@ -2,13 +2,14 @@
 //! that it signs.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use ledger::ContractId;
 
 use crate::id_text::{quoted_id, shell_word};
-use crate::input::{InputError, Json, epochs, parse};
+use crate::input::{Json, epochs, parse};
 use crate::response::books::contract::Contract;
-use crate::response::books::ppa::Ppa;
+use crate::response::books::ppa::{Ppa, Version};
 
 /// The warning for a new contract whose `valid_until` is the time at which an epoch begins.
 pub fn boundary_note(id: &str, valid_until: &str, epoch_ms: i64) -> Option<String> {
@@ -21,19 +22,25 @@ pub fn boundary_note(id: &str, valid_until: &str, epoch_ms: i64) -> Option<Strin
     ))
 }
 
+/// The epochs within two years of this one. If they include neither today nor a booked epoch, its number was probably meant as a date.
+pub fn years_around(epoch: u64, epoch_ms: u64) -> Range<u64> {
+    const TWO_YEARS_MS: u64 = 2 * 365 * 86_400_000;
+    let distance = TWO_YEARS_MS / epoch_ms.max(1);
+    epoch.saturating_sub(distance)..epoch.saturating_add(distance + 1)
+}
+
 /// The items of a merit order that were sent as contracts, not as ids.
 #[derive(Debug, Default)]
-pub struct SentContracts(BTreeMap<ContractId, (usize, BTreeMap<String, Json>)>);
+pub struct SentContracts(BTreeMap<ContractId, BTreeMap<String, Json>>);
 
 impl SentContracts {
     /// Reads the parameter `mol`. The action's parser refuses invalid items.
     pub fn of(mol: &Json) -> SentContracts {
-        let items = mol.items().unwrap_or_default().into_iter().enumerate();
-        let contracts = items.filter_map(|(position, item)| match item {
-            Json::Object(fields) if fields.len() > 1 => Some((
-                parse::contract(fields.get("contractId")?).ok()?,
-                (position, fields.clone()),
-            )),
+        let items = mol.items().unwrap_or_default().into_iter();
+        let contracts = items.filter_map(|item| match item {
+            Json::Object(fields) if fields.len() > 1 => {
+                Some((parse::contract(fields.get("contractId")?).ok()?, fields.clone()))
+            }
             _ => None,
         });
         SentContracts(contracts.collect())
@@ -44,36 +51,27 @@ impl SentContracts {
         self.0.is_empty()
     }
 
-    /// Refuses the items of this PPA that have terms which none of its versions has.
-    ///
-    /// `valid_from` isn't compared, because responses to changes have their own date there.
-    pub fn check_terms(&self, ppa: &Ppa) -> Result<(), InputError> {
-        let items = ppa
+    /// The warning for a PPA that was sent with a price and an energy which none of its versions has.
+    pub fn terms_note(&self, ppa: &Ppa) -> Option<String> {
+        let sent = ppa
             .versions
             .iter()
-            .filter_map(|version| self.0.get(version.id.as_str()));
-        for (position, sent) in items {
-            if let Some(name) = edited_term(sent, ppa) {
-                let expected = format!(
-                    "the unchanged terms of {}, because a merit order only sets priorities. `contract.replace` (`gridseal ppa change`) \
-                     sets a new price or energy; other terms need a new contract",
-                    quoted_id(ppa.id())
-                );
-                return Err(InputError::invalid(
-                    format!("mol[{position}].{name}"),
-                    sent[name].excerpt(),
-                    expected,
-                ));
-            }
+            .find_map(|version| self.0.get(version.id.as_str()))?;
+        if ppa.versions.iter().any(|version| has_figures_of(sent, version)) {
+            return None;
         }
-        Ok(())
+
+        Some(format!(
+            "a merit order ignores `price` and `energy`, so {} keeps its own. `contract.replace` (`gridseal ppa change`) sets new ones",
+            quoted_id(ppa.id())
+        ))
     }
 
     /// The warning for a contract of the new order that was sent with another status.
     pub fn status_note(&self, contract: &Contract) -> Option<String> {
         let (id, status) = (&contract.fields.id, &contract.fields.status);
         let mut ids = std::iter::once(id).chain(&contract.version_id);
-        let (_, sent) = ids.find_map(|id| self.0.get(id.as_str()))?;
+        let sent = ids.find_map(|id| self.0.get(id.as_str()))?;
         let action = match sent.get("status")?.as_text().filter(|sent| sent != status)? {
             "active" if status == "proposed" => "confirm",
             "active" => "activate",
@@ -89,43 +87,13 @@ impl SentContracts {
     }
 }
 
-/// The name of a field that differs from the PPA's terms.
-fn edited_term(sent: &BTreeMap<String, Json>, ppa: &Ppa) -> Option<&'static str> {
-    const FIXED: [&str; 9] = [
-        "assetId",
-        "partnerId",
-        "direction",
-        "delivery",
-        "share",
-        "load_min",
-        "load_max",
-        "energy_total",
-        "valid_until",
-    ];
-    let differs = |name: &str, stored: &serde_json::Value| {
-        // In a query string, numbers and null arrive as text.
-        let text = match sent.get(name) {
-            None => return false,
-            Some(Json::Text(text)) => text.clone(),
-            Some(other) => other.to_string(),
-        };
-        match (stored.as_str(), stored.as_f64()) {
-            (Some(stored), _) => text != stored,
-            (_, Some(stored)) => text.parse() != Ok(stored),
-            _ => !["null", "undefined", ""].contains(&text.as_str()),
-        }
-    };
-    let stored = serde_json::json!(ppa.current.fields);
-    let mut priced = ppa
-        .versions
-        .iter()
-        .filter(|version| !differs("price", &version.price.into()))
-        .peekable();
-    if priced.peek().is_none() {
-        return sent.contains_key("price").then_some("price");
-    }
-    if priced.all(|version| differs("energy", &version.energy.into())) {
-        return Some("energy");
-    }
-    FIXED.into_iter().find(|name| differs(name, &stored[name]))
+/// Whether `contract.add` would read the item's price and energy, where it has them, as those of this version.
+fn has_figures_of(sent: &BTreeMap<String, Json>, version: &Version) -> bool {
+    // EAF's clients send a missing value as the text `undefined`.
+    let is_given = |value: &&Json| **value != Json::Null && value.as_text() != Some("undefined");
+    let is_price = |value: &Json| parse::money(value).is_ok_and(|price| price.get() == version.price);
+    let is_energy = |value: &Json| parse::energy(value).is_ok_and(|energy| energy.get() == version.energy);
+
+    sent.get("price").filter(is_given).is_none_or(is_price)
+        && sent.get("energy").filter(is_given).is_none_or(is_energy)
 }

@@ -9,52 +9,42 @@ use protocol::review::{SentContracts, boundary_note};
 use super::surprises::{fetch_clock, items};
 use crate::cli::support::ppas;
 use crate::cli::support::program_name::as_called;
-use crate::cli::{Failure, text};
 use server::client::{ApiRequest, ApiResponse, Client};
 
 /// A merit order may have a note on each of thousands of contracts.
 const MOST_NOTES: usize = 10;
 
-/// Refuses a merit order with edited terms before it is signed.
-pub(super) async fn check_order(client: &Client, request: &ApiRequest) -> Result<SentContracts, Failure> {
-    let body = request
-        .body
-        .as_deref()
-        .filter(|_| request.action == meritorder::Set::NAME && client.signer().is_some());
-    let Some(Ok(Json::Object(fields))) = body.map(Json::parse) else {
-        return Ok(SentContracts::default());
+/// The notes on the items of a signed merit order that were sent with another status, price or energy.
+async fn ignored_edits(client: &Client, request: &ApiRequest, order: &[Contract]) -> Vec<String> {
+    let Some(Ok(Json::Object(fields))) = request.body.as_deref().map(Json::parse) else {
+        return Vec::new();
     };
     let sent = fields.get("mol").map(SentContracts::of).unwrap_or_default();
+    let mut notes: Vec<String> = order.iter().filter_map(|item| sent.status_note(item)).collect();
+
     if !sent.is_empty()
         && let Some(Ok(asset)) = fields.get("assetId").map(parse::asset)
     {
         match ppas::of(client, Some(asset.as_str())).await {
-            Ok(ppas) => ppas
-                .iter()
-                .try_for_each(|ppa| sent.check_terms(ppa))
-                .map_err(|edited| Failure::Refused(format!("{}: {edited}", request.action)))?,
-            // Older nodes lack this read, and the call must still work with them.
-            Err(Failure::Refused(why)) => text::note(&format!(
-                "warning: the terms in `mol` are ignored, and weren't checked: {why}"
-            )),
-            Err(failure) => return Err(failure),
+            Ok(ppas) => notes.extend(ppas.iter().filter_map(|ppa| sent.terms_note(ppa))),
+            // Older nodes lack this read, and the order is signed already.
+            Err(_) => notes.push(
+                "the terms in `mol` are ignored, and couldn't be compared with the contracts".to_owned(),
+            ),
         }
     }
-    Ok(sent)
+    notes
 }
 
-pub(super) async fn notes(
-    client: &Client,
-    request: &ApiRequest,
-    sent: &SentContracts,
-    answer: &ApiResponse,
-) -> Vec<String> {
+pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiResponse) -> Vec<String> {
     let mut notes = Vec::new();
     let action = request.action.as_str();
     if action == meritorder::Set::NAME {
-        for item in answer.decode::<Vec<Contract>>().unwrap_or_default() {
-            notes.extend(sent.status_note(&item).into_iter().chain(item.note));
+        let order = answer.decode::<Vec<Contract>>().unwrap_or_default();
+        if answer.is_ok() && client.signer().is_some() {
+            notes = ignored_edits(client, request, &order).await;
         }
+        notes.extend(order.into_iter().filter_map(|item| item.note));
     } else if action.starts_with("contract.") {
         notes.extend(answer.body["note"].as_str().map(str::to_owned));
     }

@@ -153,11 +153,10 @@ impl Call {
             key,
             local: self.consistency == "local",
         };
-        let sent = contracts::check_order(&client, &ask).await?;
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
         let mut surprises = surprises::of(&ask, &answer, &explicit, clock).await;
-        surprises.extend(contracts::notes(&client, &ask, &sent, &answer).await);
+        surprises.extend(contracts::notes(&client, &ask, &answer).await);
         notes(&ask.action, &answer)
             .iter()
             .chain(&surprises)

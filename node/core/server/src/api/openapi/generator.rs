@@ -22,6 +22,7 @@ use crate::api::error_codes::ERROR_CODES;
 use crate::api::http::Route;
 use crate::api::http::error::ErrorBody;
 use crate::api::http::spec::{Access, Body, ReadScope};
+use crate::api::routes::contract_version::PendingVersion;
 use crate::api::routes::{self, events};
 
 // The schema of an envelope's response, which is that of the action in it. `Accepted` also covers `AcceptedItems` and `AcceptedOrders`.
@@ -44,6 +45,7 @@ enum AnyWritten {
     Reading(CounterReading),
     Rules(Rules),
     Pending(Pending),
+    PendingVersion(PendingVersion),
 }
 
 /// Formats the document with one line per parameter, response and schema field, to keep diffs readable.
@@ -206,6 +208,10 @@ fn operation(
                 parameter["style"] = "deepObject".into();
                 parameter["explode"] = true.into();
             }
+            // A query may repeat a name only with brackets.
+            if parameter["schema"]["type"] == "array" {
+                parameter["name"] = format!("{}[]", param.name).into();
+            }
             parameters.push(parameter);
         }
     } else if !route.params.is_empty() {
@@ -353,6 +359,26 @@ mod tests {
             there == generated,
             "openapi.json is out of date; run: UPDATE=1 cargo test -p gridseal-server openapi"
         );
+    }
+
+    #[test]
+    fn a_list_in_a_query_is_read_as_it_is_described() {
+        let document = document();
+        let paths = document["paths"].as_object().expect("paths").values();
+        let parameters = paths
+            .filter_map(|path| path["get"]["parameters"].as_array())
+            .flatten();
+        let lists: Vec<_> = parameters
+            .filter(|parameter| parameter["schema"]["type"] == "array")
+            .collect();
+        assert!(!lists.is_empty());
+
+        for list in lists {
+            let name = list["name"].as_str().expect("a name");
+            let fields = crate::api::http::query::parse(&format!("{name}=1&{name}=2")).expect(name);
+            let items = fields[name.trim_end_matches("[]")].items();
+            assert_eq!(items.map(|items| items.len()), Some(2), "{name}");
+        }
     }
 
     #[test]

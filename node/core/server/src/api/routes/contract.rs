@@ -10,6 +10,7 @@ use protocol::response::books::contract::WrittenContract;
 use protocol::response::books::write::AcceptedContracts;
 use protocol::{request, review};
 
+use super::contract_version::NewVersion;
 use crate::api::http::parse::{self, word};
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, InputError, Page, Route};
@@ -61,7 +62,7 @@ pub(crate) const ROUTES: &[Route] = &[
         .refusals(CHANGE_REFUSALS),
     Route::new::<request::contract::Cancel>(|request| Box::pin(change(request, cancel)))
         .refusals(CHANGE_REFUSALS),
-    Route::new::<request::contract::Replace>(|request| Box::pin(change(request, replace))).refusals(&[
+    Route::new::<request::contract::Replace>(|request| Box::pin(add_version(request))).refusals(&[
         "unknown_contract",
         "contract_changed",
         "contract_status",
@@ -106,6 +107,17 @@ async fn change(request: ApiRequest, to_action: ToAction) -> Result<ApiResponse,
     }
 }
 
+async fn add_version(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let action = replace(&request)?;
+    let Action::ReplaceContract { replacement } = &action else {
+        return outcome::submit(&request, action).await;
+    };
+    let version = NewVersion::unsigned(replacement, &request);
+
+    let receipt = request.submit(action).await?;
+    version.response(&request, request.reader, receipt).await
+}
+
 /// The ids of the contracts that an action creates. The ledger remembers only a batch's count.
 fn new_ids(action: &Action) -> Vec<ContractId> {
     match action {
@@ -121,7 +133,7 @@ pub(super) enum Submitted {
     New(Vec<ContractId>, Option<String>),
     /// An undated change of status, and the first epoch in which the contract was cancelled before.
     Undated(Change, Option<Epoch>),
-    Replacement,
+    Replacement(NewVersion),
 }
 
 impl Submitted {
@@ -135,7 +147,9 @@ impl Submitted {
                     .ppa(contract)
                     .and_then(|ppa| ppa.cancelled_from()),
             ),
-            Action::ReplaceContract { .. } => Submitted::Replacement,
+            Action::ReplaceContract { replacement } => {
+                Submitted::Replacement(NewVersion::signed(replacement, request))
+            }
             _ => Submitted::New(Some(new_ids(action)).filter(|ids| !ids.is_empty())?, None),
         })
     }
@@ -146,15 +160,6 @@ impl Submitted {
         reader: Reader,
         receipt: Receipt,
     ) -> Result<ApiResponse, ApiError> {
-        let changed = |index, contract, from, note| {
-            let (fields, offer) = (wire::contract_fields(contract, Some(from)), None);
-            ApiResponse::json(WrittenContract {
-                fields,
-                index,
-                note,
-                offer,
-            })
-        };
         let response = match (self, &receipt.outcome) {
             (Submitted::New(ids, note), &Outcome::Batch { index, count }) => {
                 ApiResponse::json(AcceptedContracts {
@@ -188,32 +193,18 @@ impl Submitted {
                 let (ledger, from) = (&request.ledger(), valid_from.get());
                 let note =
                     notes::Undated { ledger, reader, from }.status(&contract.terms.id, change, old_end);
-                changed(*index, contract, *valid_from, note)
+                ApiResponse::json(WrittenContract {
+                    fields: wire::contract_fields(contract, Some(*valid_from)),
+                    index: *index,
+                    note,
+                    offer: None,
+                })
             }
-            (
-                Submitted::Replacement,
-                Outcome::ContractFrom {
-                    index,
-                    contract,
-                    valid_from,
-                },
-            ) => {
-                let note = rules_1_note(request, *valid_from).await;
-                changed(*index, contract, *valid_from, note)
-            }
+            (Submitted::Replacement(version), _) => return version.response(request, reader, receipt).await,
             _ => return outcome::response(request, receipt).await,
         };
         Ok(response.at(Some(receipt.now)))
     }
-}
-
-/// Warns of a version that is dated back into rules 1. The ledger can't refuse that, since an archived epoch's rules are in its files.
-async fn rules_1_note(request: &ApiRequest, from: Epoch) -> Option<String> {
-    let epoch = request.ledger().next_epoch_before_rules_3(from)?;
-    let keeps_rules_1 = request.ledger_at(epoch).await.ok()?.check_totals(epoch).is_err();
-    keeps_rules_1.then(|| {
-        format!("epochs that were sealed under rules 1, such as {epoch}, keep the first price and energy")
-    })
 }
 
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {

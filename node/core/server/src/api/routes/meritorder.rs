@@ -45,23 +45,9 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn set(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let action = actions::meritorder::set(&request)?;
     let sent = request.params.required("mol", |mol| Ok(SentContracts::of(mol)))?;
-    if !sent.is_empty() {
-        // The client may have read a new version from another node.
-        request.backend.barrier().await?;
-    }
     let Some(submitted) = Submitted::of(&request, &action) else {
         return outcome::submit(&request, action).await;
     };
-    // Without this condition, a refusal would tell anybody whether they guessed a price.
-    if !sent.is_empty()
-        && request
-            .reader
-            .reads(&request.ledger(), Part::Whole, &submitted.asset)
-    {
-        for ppa in (0..submitted.before.len()).map(|place| submitted.before.ppa(place)) {
-            sent.check_terms(&wire::history(ppa, wire::listed(ppa, Epoch::default())))?;
-        }
-    }
     let receipt = request.submit(action).await?;
     Submitted { sent, ..submitted }
         .response(&request, request.reader, receipt)
@@ -148,10 +134,16 @@ impl Submitted {
                 item.fields.balanced.0 = recorded.balanced;
             }
             let is_omitted = recorded.is_none() && epoch.get() < ppa.lifetime().end;
+            let terms_note = if self.sent.is_empty() {
+                None
+            } else {
+                self.sent.terms_note(&wire::history(ppa, item.clone()))
+            };
             item.note = notes::join([
                 date_note.take(),
                 is_omitted.then(|| omitted_note(id, item.fields.priority)),
                 self.sent.status_note(&item),
+                terms_note,
                 split.contains(&ppa.age()).then(|| split_note(id)),
             ]);
             item.fields.valid_from = from.map(Epoch::get).or(item.fields.valid_from);

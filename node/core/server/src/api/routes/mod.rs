@@ -11,6 +11,7 @@ mod cluster_nodes;
 mod cluster_progress;
 mod community;
 mod contract;
+pub(super) mod contract_version;
 mod demometer;
 mod envelope;
 pub(super) mod events;

@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-use super::errors::is_error;
 use super::{BEGUN, Client, EPOCH_MS};
 
 const NOW: u64 = BEGUN / EPOCH_MS;
@@ -148,7 +147,7 @@ fn an_undated_update_notes_a_surprising_date() {
 }
 
 #[test]
-fn a_merit_order_answers_with_all_contracts_and_refuses_edited_terms() {
+fn a_merit_order_answers_with_all_contracts_and_notes_edited_terms() {
     let client = trading(&json!({ "delivery": "shared" }));
     let read = || client.done("meritorder.get", json!({ "assetId": "roof" }))[0].clone();
     let set = |mol| {
@@ -166,21 +165,14 @@ fn a_merit_order_answers_with_all_contracts_and_refuses_edited_terms() {
     let old = read();
     reprice(&client, NOW);
     for unedited in [old.clone(), read(), omitted[0].clone()] {
-        assert_eq!(set(json!([unedited])).status, 200);
+        let got = set(json!([unedited]));
+        assert_eq!((got.status.as_u16(), got.body[0].get("note")), (200, None));
     }
-    for name in [
-        "price",
-        "energy",
-        "partnerId",
-        "delivery",
-        "energy_total",
-        "valid_until",
-    ] {
+    for (name, value) in [("price", json!(7)), ("price", json!(0.2)), ("energy", json!(7))] {
         let mut edited = old.clone();
-        edited[name] = json!(7);
-        let got = set(json!(["rest", edited]));
-        is_error(&got, 422, "invalid_parameter", Some(&format!("mol[1].{name}")));
-        assert!(got.message().contains("contract.replace"));
+        edited[name] = value;
+        assert_notes(&set(json!([edited])).body[0], "contract.replace");
+        assert_eq!((&read()["price"], &read()["energy"]), (&json!(22), &json!(7)));
     }
     let split = set(json!(["rest", { "contractId": "sun", "status": "cancelled" }])).body;
     assert_notes(&split[0], "splits the pool");
@@ -206,4 +198,55 @@ fn a_retried_merit_order_reports_its_own_change_after_a_later_one() {
         json!({ "contractId": "rest", "valid_from": NOW }),
     );
     assert_eq!(order("first", ["rest", "sun"]).body, first.body);
+}
+
+#[test]
+fn a_merit_order_takes_every_object_that_added_a_contract() {
+    for terms in [
+        json!({ "valid_until": "2030-09-30" }),
+        json!({ "energy": 900.4, "price": 170_000.000_000_1 }),
+        json!({ "energy": "9e2", "price": "170000" }),
+        json!({ "price": null, "load_min": null, "delivery": null }),
+        json!({ "price": "undefined", "load_max": 20.5 }),
+    ] {
+        let mol = [sale("rest", "ben", &terms), sale("sun", "ann", &terms)];
+        let body = json!({ "assetId": "roof", "mol": mol, "valid_from": NOW });
+        let order = trading(&terms).done("meritorder.set", body);
+        assert_eq!(order[0]["contractId"], "rest");
+        assert_eq!(
+            [order[0].get("note"), order[1].get("note")],
+            [None, None],
+            "{terms}"
+        );
+    }
+}
+
+#[test]
+fn a_version_notes_an_inherited_limit_that_overrides_its_energy() {
+    let with = |limits: Value| reprice(&trading(&limits), NOW);
+    assert_notes(&with(json!({ "load_max": 6 })), "at most 6 Wh");
+    assert_notes(&with(json!({ "load_min": 8 })), "delivers nothing");
+    assert_eq!(with(json!({ "load_min": 7, "load_max": 7 })).get("note"), None);
+}
+
+#[test]
+fn a_version_notes_a_number_that_is_far_from_today_and_from_all_values() {
+    const YEAR: u64 = 365 * 86_400_000 / EPOCH_MS;
+    for (from, is_noted) in [
+        (json!("2028"), true),
+        (json!(202_702), true),
+        (json!(20_280_101), true),
+        (json!(NOW + 5 * YEAR), true),
+        (json!("2035-01-01"), false),
+        (json!(NOW + YEAR), false),
+        (json!(NOW - 9 * YEAR), false),
+        (json!(0), false),
+    ] {
+        let client = trading(&Value::Null);
+        client.settle("roof", NOW - 8 * YEAR, 5);
+        let body =
+            json!({ "contractId": "sun", "newId": "next", "price": 22, "energy": 9, "valid_from": from });
+        let response = client.done("contract.replace", body);
+        assert_eq!(response.get("note").is_some(), is_noted, "{from}: {response}");
+    }
 }
