@@ -17,6 +17,8 @@ mod five_nodes;
 mod invoices;
 mod live;
 mod ppa;
+mod ppa_offers;
+mod ppa_spot;
 mod resealing;
 mod signing;
 mod simulated;

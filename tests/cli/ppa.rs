@@ -1,17 +1,37 @@
-//! `gridseal ppa` on a development cluster. The guide has the ordinary life of a PPA, and `parties::consent` one between two keys.
+//! `gridseal ppa` on a development cluster. The guide has the ordinary life of a PPA, and `ppa_offers` those between two keys.
 
 use serde_json::json;
 
+use super::invoices::run;
 use crate::common::{Cluster, Plan};
 
 #[track_caller]
-fn says(cluster: &Cluster, line: &str, code: i32, expected: &str) -> String {
-    let (got, out, error) = cluster.cli(&Vec::from_iter(line.split(' ')));
+pub(super) fn says(cluster: &Cluster, line: &str, code: i32, expected: &str) -> String {
+    let (got, out, error) = run(cluster, line);
     assert!(
         got == code && format!("{out}{error}").contains(expected),
         "{line}: {got}: {out}{error}"
     );
-    out
+    out + &error
+}
+
+/// The command on a line of its own that begins with these words.
+#[track_caller]
+pub(super) fn printed<'a>(message: &'a str, words: &str) -> &'a str {
+    let mut commands = message.lines().filter(|line| line.starts_with("  "));
+    let found = commands.find_map(|line| Some(&line[line.find(&format!(" {words} "))? + 1..]));
+    found.expect(message)
+}
+
+pub(super) fn book(cluster: &Cluster, meter: &str, epoch: u64, drawn: i64) {
+    let value = json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "meter"});
+    cluster.ok(1, "balancing.setSettlement", &value);
+}
+
+/// What a PPA has delivered once epoch 100 is sealed again.
+fn delivered(cluster: &Cluster, id: &str) -> Option<i64> {
+    cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": 100}));
+    cluster.ok(1, "contract.get", &json!({"contractId": id}))["balanced"].as_i64()
 }
 
 /// The command is refused without a change, works with `--force`, and can then be repeated without it.
@@ -100,8 +120,8 @@ fn an_hour_has_four_quarters_and_its_versions_outlast_a_restart() {
     cluster.kill9(1);
     cluster.restart(1);
     let advice = says(&cluster, &format!("{change} start"), 0, " seal --from");
-    let (_, period) = advice.trim_end().rsplit_once(" seal ").expect("a command");
-    says(&cluster, &format!("seal {period}"), 0, "4 of 4");
+    assert!(advice.contains("its own proof as --since"), "{advice}");
+    says(&cluster, printed(&advice, "seal"), 0, "4 of 4");
     says(
         &cluster,
         "bill mill --from 2025-06-02 --to 2025-06-02 --wait",
@@ -109,4 +129,132 @@ fn an_hour_has_four_quarters_and_its_versions_outlast_a_restart() {
         "Amount due: 1.20",
     );
     says(&cluster, "ppa list mill", 0, "band@3");
+}
+
+#[test]
+fn the_printed_order_gives_a_replacement_the_place_of_the_wrong_ppa() {
+    let cluster = &Plan::nodes(1).start();
+    // The wrong PPA's seller and buyer, and those of a rival that can take all of the energy.
+    let cases = [
+        ["roof", "ann", "roof", "ben"],
+        ["ann", "roof", "roof", "ben"],
+        ["roof", "stray", "roof", "ben"],
+        ["roof", "ann", "mill", "ann"],
+    ];
+    for (case, [seller, buyer, rival_seller, rival_buyer]) in cases.into_iter().enumerate() {
+        let own = |name: &str| format!("{name}{case}");
+        let sell = |id, seller, buyer| says(cluster, &add(&own(id), &own(seller), &own(buyer)), 0, "");
+        for (meter, drawn) in [("roof", -1000), ("mill", -1000), ("ann", 1000), ("ben", 1000)] {
+            book(cluster, &own(meter), 100, drawn);
+        }
+        sell("wrong", seller, buyer);
+        assert!(!sell("rival", rival_seller, rival_buyer).contains("ppa order"));
+
+        let void = format!("ppa end wrong{case} --from start");
+        says(cluster, &format!("ppa end wrong{case}"), 0, &void);
+        says(cluster, &void, 0, "never billed");
+        let advice = sell("right", "roof", "ann");
+        assert_eq!(delivered(cluster, &own("right")), Some(0));
+
+        says(cluster, printed(&advice, "ppa order"), 0, "From ");
+        assert_eq!(delivered(cluster, &own("right")), Some(1000));
+        assert!(!sell("right", "roof", "ann").contains("ppa order"));
+    }
+}
+
+#[test]
+fn advice_reaches_the_past_but_only_the_epochs_that_are_affected() {
+    let cluster = &Plan::nodes(1).start();
+    for (meter, epoch) in [
+        ("roof", 100),
+        ("roof", 107),
+        ("roof", 90_000),
+        ("stranger", 60),
+        ("stranger", 300),
+    ] {
+        book(cluster, meter, epoch, -1000);
+    }
+    book(cluster, "ann", 100, 1000);
+    book(cluster, "ben", 100, 1000);
+    let advice = says(
+        cluster,
+        &add("sun", "roof", "ann").replace("100", "50"),
+        0,
+        "seal --from 90000 --to 90000",
+    );
+    assert_eq!(printed(&advice, "seal"), "seal --from 100 --to 107");
+    assert!(!advice.contains("warning"), "{advice}");
+    assert!(!says(cluster, &add("idle", "shed", "barn"), 0, "From ").contains(" seal "));
+
+    for id in ["sun", "twin"] {
+        says(cluster, &add(id, "roof", "ann"), 1, "ppa end sun --from start");
+    }
+    let undated = add("late", "roof", "cat").replace(" --from 100", "");
+    says(cluster, &undated, 0, "its first day as --from");
+
+    says(cluster, &add("rest", "roof", "ben"), 0, "From ");
+    let advice = says(cluster, "ppa order roof rest --time-zone Asia/Tokyo", 0, "JST");
+    assert_eq!(delivered(cluster, "rest"), Some(0));
+    says(cluster, printed(&advice, "ppa order"), 0, "rest, sun, late.");
+    assert_eq!(delivered(cluster, "rest"), Some(1000));
+}
+
+#[test]
+fn changes_and_lists_show_the_figures_that_count() {
+    let cluster = &Plan::nodes(1).start();
+    for (id, seller, buyer, load_max) in [
+        ("field", "park", "shop", Some(20_000)),
+        ("elm/1/river", "elm/sales/weir", "elm/member/mill", None),
+        (
+            "Oak 0123abcd / A / shared",
+            "Oak 0123abcd",
+            "Oak 0123abcd / A / drawn",
+            None,
+        ),
+        (
+            "Oak 4567cdef / A / shared",
+            "Oak 4567cdef",
+            "Oak 4567cdef / A / drawn",
+            None,
+        ),
+    ] {
+        let terms = json!({"contractId": id, "assetId": seller, "partnerId": buyer, "direction": "to", "energy": 1_u64 << 32,
+            "load_max": load_max, "valid_from": 1_900_000});
+        cluster.ok(1, "contract.add", &terms);
+    }
+    let change = "ppa change field --price 120EUR/MWh --energy 120kW --from 202702";
+    let said = says(
+        cluster,
+        change,
+        0,
+        "costs 12 ct and delivers up to 20 kWh per epoch (not 30 kWh",
+    );
+    assert!(
+        said.contains("warning: --from 202702 is read as the epoch that begins at 1975"),
+        "{said}"
+    );
+    let said = says(
+        cluster,
+        "ppa change field --energy 9kWh --from 2090-01-01",
+        0,
+        "From 2090",
+    );
+    assert!(!said.contains("warning"), "{said}");
+
+    let list = says(
+        cluster,
+        "ppa list",
+        0,
+        "The community elm has 1 contract.\nThe study Oak has 2 contracts.",
+    );
+    assert!(
+        list.contains("20 kWh  12 ct") && !list.contains("river"),
+        "{list}"
+    );
+    for line in ["ppa list --all", "ppa list elm/member/mill"] {
+        let list = says(cluster, line, 0, "no limit");
+        let row = list.lines().find(|row| row.contains("river")).expect("a row");
+        assert!(!row.contains(" ct") && !list.contains("4294967"), "{list}");
+    }
+    says(cluster, "ppa list --json", 0, "elm/1/river");
 }

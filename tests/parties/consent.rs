@@ -157,6 +157,9 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
     says(coop, &approval(&asked), 0, "in effect from");
     let change = "ppa change coop/band --price 30ct --from 2021-01-01T12:15";
     let asked = says(coop, change, 0, "not in effect yet");
+    for party in [coop, factory] {
+        says(party, "ppa list", 0, &approval(&asked));
+    }
     says(factory, &approval(&asked), 0, "at 0.30 per kWh");
     says(coop, change, 0, "Nothing was changed");
     says(
@@ -182,7 +185,7 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         1
     );
     let edited = r#"call meritorder.set assetId=coop/roof mol:=[{"contractId":"sun","price":5}]"#;
-    says(coop, edited, 1, "contract.replace");
+    says(coop, edited, 0, "note: a merit order ignores `price`");
     says(
         coop,
         &format!("{OFFER} valid_until=2100-01-01T15:00"),

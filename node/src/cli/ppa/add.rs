@@ -8,12 +8,16 @@ use protocol::request::contract::{self, Priority};
 use protocol::response::books::contract::{Offer, WrittenContract};
 use protocol::response::books::ppa::{Ppa, Version};
 
+use super::conflicts::{self, Effect};
+use super::figures::{self, Limit};
 use super::session::{Options, Session};
-use super::wording::{self, cents, kwh, say};
-use crate::cli::Failure;
+use super::waiting::{Kind, NewPpa, Request};
+use super::wording::{self, cents, how_to_replace, kwh, say};
+use super::{place, resealing};
 use crate::cli::call::units;
 use crate::cli::support::ppas;
 use crate::cli::support::program_name::quoted;
+use crate::cli::{Failure, text};
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.
 ///
@@ -29,11 +33,11 @@ pub(super) struct Add {
     /// The asset that pays.
     #[arg(long, value_name = "ASSET", value_parser = wording::id)]
     buyer: String,
-    /// The most that it delivers in each epoch, such as 5kWh.
-    #[arg(long, value_parser = units::energy, allow_hyphen_values = true)]
-    energy: i64,
-    /// The price per kWh, such as 20ct.
-    #[arg(long, value_parser = units::price, allow_hyphen_values = true)]
+    /// The most that it delivers in each epoch, such as 5kWh, or a power such as 20kW.
+    #[arg(long, value_parser = Limit::parse, allow_hyphen_values = true)]
+    energy: Limit,
+    /// The price, such as 20ct (per kWh) or 200EUR/MWh.
+    #[arg(long, value_parser = figures::price, allow_hyphen_values = true)]
     price: i64,
     /// matched: what the seller has and the buyer needs. firm: always the full energy. as_available: what the seller has.
     #[arg(long, default_value = "matched", value_parser = ["matched", "firm", "as_available"])]
@@ -57,74 +61,138 @@ impl Add {
         let (calendar, given) = (&session.calendar, session.date()?);
         let end = self.to.as_deref().map(|to| calendar.read("to", to)).transpose()?;
         let epochs = given.unwrap_or(calendar.next())..end.unwrap_or(u64::MAX);
+        session.warn_of_distant_number("to", self.to.as_deref()).await?;
+        let energy = self.energy.per_epoch(calendar.epoch_ms())?;
         if let Some(existing) = session.find(&self.id).await? {
-            return self.repeat(&session, &existing, given, epochs.end);
+            self.repeat(&session, &existing, energy, given, epochs.end)?;
+            self.advise(&session, given).await;
+            return Ok(());
         }
+
         if epochs.is_empty() {
             let start = calendar.show(epochs.start);
             return Err(Failure::Usage(format!(
                 "--to: expected an end after the start, {start}; --from sets another start"
             )));
         }
-        let mut others = Vec::new();
-        for side in [&self.seller, &self.buyer] {
+        for side in self.roles() {
             session.refuse_community(side).await?;
-            others.extend(ppas::of(&session.client, Some(side)).await?);
         }
-        if let Some(other) = others
+        let acts_for_both = self.roles().iter().all(|side| session.operates(side));
+        if acts_for_both && self.notice.is_some() {
+            return Err(Failure::Usage(
+                "--notice is for a proposal to another party, but you act for both sides".to_owned(),
+            ));
+        }
+
+        let others = self.ppas_of_sides(&session).await?;
+        let twin = others
             .iter()
-            .find(|other| other.roles() == self.roles() && other.overlaps(&epochs))
-        {
-            let (id, from) = (
-                quoted(other.id()),
-                calendar.show(epochs.start.max(other.lifetime().start)),
+            .find(|other| other.roles() == self.roles() && other.overlaps(&epochs));
+        let harm = twin.map(|twin| describe_overlap(&session, twin, epochs.start));
+        let request = self.request(energy, given, epochs.end);
+        conflicts::resolve(&session, &request, &[], Effect::Write { harm }).await?;
+
+        if acts_for_both {
+            self.create(&session, &others, energy, epochs).await?;
+        } else {
+            self.propose(&session, energy, epochs).await?;
+        }
+        if let Some(twin) = twin.filter(|twin| twin.is_proposal()) {
+            say(&format!("{}.", still_open(twin)));
+        }
+        self.advise(&session, given).await;
+        Ok(())
+    }
+
+    fn request(&self, energy: i64, from: Option<u64>, end: u64) -> Request {
+        let new = NewPpa {
+            roles: self.roles().map(str::to_owned),
+            price: self.price,
+            energy,
+            delivery: self.delivery.clone(),
+            total: self.total,
+            end,
+        };
+        Request {
+            subject: self.id.clone(),
+            from,
+            kind: Kind::Add(new),
+        }
+    }
+
+    /// The PPAs of the seller and of the buyer, each once.
+    async fn ppas_of_sides(&self, session: &Session<'_>) -> Result<Vec<Ppa>, Failure> {
+        let mut all = ppas::of(&session.client, Some(&self.buyer)).await?;
+        all.retain(|ppa| !ppa.roles().contains(&self.seller.as_str()));
+        all.extend(ppas::of(&session.client, Some(&self.seller)).await?);
+        Ok(all)
+    }
+
+    /// Points out what the added PPA got by default: its start, and the last place in the merit order.
+    async fn advise(&self, session: &Session<'_>, given: Option<u64>) {
+        // The write has succeeded, so a failed read must not fail the command.
+        let Ok(all) = self.ppas_of_sides(session).await else {
+            return text::note(
+                "warning: its place in the merit order couldn't be read; repeat the command to check it",
             );
-            session.require_force(&format!(
-                "{id} has the same seller and buyer, so both would deliver from {from}. For a new price or energy, use \
-                 `gridseal ppa change {id}`"
-            ))?;
+        };
+        let Some(new) = all
+            .iter()
+            .find(|ppa| ppa.id() == self.id && !ppa.lifetime().is_empty())
+        else {
+            return;
+        };
+
+        let earlier = 0..new.lifetime().start;
+        let is_renewal = all
+            .iter()
+            .any(|ppa| ppa.roles() == self.roles() && ppa.overlaps(&earlier));
+        if given.is_none() && !is_renewal {
+            say(&format!(
+                "It doesn't cover earlier meter values. If it should, {}, with its first day as --from.",
+                how_to_replace(&self.id)
+            ));
         }
-        match self.roles().iter().all(|side| session.operates(side)) {
-            true => self.create(&session, &others, epochs).await,
-            false => self.propose(&session, epochs).await,
-        }
+        place::advise(session, new, &all);
     }
 
     fn roles(&self) -> [&str; 2] {
         [&self.seller, &self.buyer]
     }
 
-    async fn create(&self, session: &Session<'_>, others: &[Ppa], epochs: Range<u64>) -> Result<(), Failure> {
-        if self.notice.is_some() {
-            return Err(Failure::Usage(
-                "--notice is for a proposal to another party, but you act for both sides".to_owned(),
-            ));
-        }
+    async fn create(
+        &self,
+        session: &Session<'_>,
+        others: &[Ppa],
+        energy: i64,
+        epochs: Range<u64>,
+    ) -> Result<(), Failure> {
         // `last` would overlook PPAs that have ended, with which a backdated one competes.
         let worst = others
             .iter()
             .flat_map(|other| &other.priorities)
             .map(|dated| dated.priority)
             .max();
-        let mut request = contract::Add::new(&self.seller, &self.buyer, "to", self.energy)
+        let mut request = contract::Add::new(&self.seller, &self.buyer, "to", energy)
             .contract_id(&self.id)
             .price(self.price)
             .delivery(&self.delivery)
             .priority(Priority::Number(worst.unwrap_or(0) + 1));
         (request.energy_total, request.valid_until) = (self.total, self.to.is_some().then(|| epochs.end - 1));
         let response = session.send_dated(request, contract::Add::valid_from).await?;
-        let effect = self.effect(session, epochs.end);
+        let effect = self.effect(session, energy, epochs.end);
         if !session.report_waiting(&response, session.date()?, &effect) {
             let written: WrittenContract = response.parse(contract::Add::NAME)?;
             let first = written.fields.valid_from.unwrap_or(epochs.start);
             say(&format!("From {}, {effect}.", session.calendar.show(first)));
-            session.advise_sealing(first..epochs.end).await;
+            resealing::advise(session, &written.fields, first..epochs.end).await;
         }
         Ok(())
     }
 
-    async fn propose(&self, session: &Session<'_>, epochs: Range<u64>) -> Result<(), Failure> {
-        let mut request = contract::Propose::new(&self.seller, &self.buyer, "to", self.energy)
+    async fn propose(&self, session: &Session<'_>, energy: i64, epochs: Range<u64>) -> Result<(), Failure> {
+        let mut request = contract::Propose::new(&self.seller, &self.buyer, "to", energy)
             .contract_id(&self.id)
             .price(self.price)
             .delivery(&self.delivery)
@@ -138,8 +206,13 @@ impl Add {
         );
         say(&format!(
             "Proposed: from {from}, {}.",
-            self.effect(session, epochs.end)
+            self.effect(session, energy, epochs.end)
         ));
+        // Cutting a firm PPA short of its agreed end always takes both sides.
+        let has_fixed_term = self.delivery == "firm" && self.to.is_some();
+        if self.notice.unwrap_or(0) == 0 && !has_fixed_term {
+            say("It has no --notice, so either side can end it at once, from the next epoch on.");
+        }
         self.advise_approval(written.offer.as_ref());
         Ok(())
     }
@@ -159,11 +232,18 @@ impl Add {
     }
 
     /// Succeeds if the existing PPA is the one that this command would add.
-    fn repeat(&self, session: &Session<'_>, ppa: &Ppa, start: Option<u64>, end: u64) -> Result<(), Failure> {
+    fn repeat(
+        &self,
+        session: &Session<'_>,
+        ppa: &Ppa,
+        energy: i64,
+        start: Option<u64>,
+        end: u64,
+    ) -> Result<(), Failure> {
         let (fields, offer, id) = (&ppa.current.fields, ppa.current.offer.as_ref(), quoted(ppa.id()));
         let (lifetime, calendar) = (ppa.lifetime(), &session.calendar);
         let has_figures = |version: &Version| {
-            (version.valid_from, version.price, version.energy) == (lifetime.start, self.price, self.energy)
+            (version.valid_from, version.price, version.energy) == (lifetime.start, self.price, energy)
         };
         let is_same = ppa.versions.iter().any(has_figures)
             && (ppa.id(), ppa.roles(), &fields.delivery) == (&self.id, self.roles(), &self.delivery)
@@ -173,8 +253,8 @@ impl Add {
         if !is_same {
             let start = calendar.show(lifetime.start);
             return Err(Failure::Refused(format!(
-                "{id} exists with other terms, and begins at {start}. `gridseal ppa change {id}` sets a new price or energy; for \
-                 anything else, end it and add a PPA under a new id"
+                "{id} exists with other terms, and begins at {start}. {}",
+                how_to_correct(ppa)
             )));
         }
         if ppa.has_lapsed() {
@@ -199,9 +279,9 @@ impl Add {
         Ok(())
     }
 
-    fn effect(&self, session: &Session<'_>, end: u64) -> String {
+    fn effect(&self, session: &Session<'_>, energy: i64, end: u64) -> String {
         let [id, seller, buyer] = [&self.id, &self.seller, &self.buyer].map(|id| quoted(id));
-        let (energy, price) = (kwh(self.energy), cents(self.price));
+        let (energy, price) = (kwh(energy), cents(self.price));
         let bound = if self.delivery == "firm" {
             "a firm"
         } else {
@@ -223,4 +303,34 @@ impl Add {
         );
         parts.join(", ")
     }
+}
+
+fn describe_overlap(session: &Session<'_>, twin: &Ppa, start: u64) -> String {
+    format!(
+        "{} has the same seller and buyer, so both would deliver from {}. {}",
+        quoted(twin.id()),
+        session.calendar.show(start.max(twin.lifetime().start)),
+        how_to_correct(twin)
+    )
+}
+
+/// What to do instead of adding a PPA a second time.
+fn how_to_correct(ppa: &Ppa) -> String {
+    if ppa.lifetime().is_empty() || ppa.has_lapsed() {
+        return "It never delivers, and `gridseal ppa change` can't revive it; add the PPA under a new id"
+            .to_owned();
+    }
+    if ppa.is_proposal() {
+        return format!("{}. Other terms need a new id", still_open(ppa));
+    }
+    format!(
+        "For a new price or energy, use `gridseal ppa change {}`. To correct any other term, {}",
+        quoted(ppa.id()),
+        how_to_replace(ppa.id())
+    )
+}
+
+fn still_open(proposal: &Ppa) -> String {
+    let id = quoted(proposal.id());
+    format!("The proposal {id} can still be approved, unless you withdraw it with `gridseal ppa end {id}`")
 }

@@ -30,6 +30,10 @@ impl Calendar {
         self.current() + 1
     }
 
+    pub(super) fn epoch_ms(&self) -> u64 {
+        self.clock.epoch_ms
+    }
+
     /// For `from` the first epoch that is meant, and for `to` the first one after those.
     pub(super) fn read(&self, option: &'static str, text: &str) -> Result<u64, Failure> {
         // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier ones.
@@ -57,6 +61,12 @@ impl Calendar {
 
     fn start(&self, epoch: u64) -> Option<Timestamp> {
         Timestamp::from_millisecond(i64::try_from(epoch.checked_mul(self.clock.epoch_ms)?).ok()?).ok()
+    }
+
+    /// The start of an epoch as `--from` and the API read it, whatever the time zone.
+    pub(super) fn argument(&self, epoch: u64) -> String {
+        self.start(epoch)
+            .map_or_else(|| epoch.to_string(), |time| time.to_string())
     }
 
     /// When an epoch begins.

@@ -1,14 +1,20 @@
 //! `gridseal ppa change`: gives a PPA its next version.
 
+use std::slice;
+
 use clap::{ArgGroup, Args};
 use protocol::Call as _;
 use protocol::request::contract::Replace;
 use protocol::response::books::contract::WrittenContract;
 use protocol::response::books::ppa::{Ppa, Version};
+use protocol::response::books::write::Pending;
 
+use super::conflicts::{self, Effect};
+use super::figures::{self, Limit};
 use super::session::{Options, Session};
+use super::waiting::{Kind, Request};
 use super::wording::{cents, kwh, say};
-use crate::cli::call::units;
+use super::{resealing, rivals};
 use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, text};
 use server::client::ApiResponse;
@@ -17,6 +23,8 @@ use server::client::ApiResponse;
 const LONGEST_ID: usize = 128;
 /// How many ids are tried if other contracts have taken those of the next versions.
 const IDS_TRIED: usize = 20;
+/// `--since` looks back by one bill, so the next regular bill would correct only the last one.
+const SENT_BILLS: &str = "If you have sent bills for the changed epochs, make each of them again afterwards: for the same period, with its own proof as --since.";
 
 /// Give a PPA a new price or energy from a date on, or correct them with --from start.
 ///
@@ -27,12 +35,12 @@ const IDS_TRIED: usize = 20;
 pub(super) struct Change {
     /// The PPA.
     id: String,
-    /// The new price per kWh, such as 22ct.
-    #[arg(long, group = "figures", value_parser = units::price, allow_hyphen_values = true)]
+    /// The new price, such as 22ct (per kWh) or 220EUR/MWh.
+    #[arg(long, group = "figures", value_parser = figures::price, allow_hyphen_values = true)]
     price: Option<i64>,
-    /// The most that it delivers in each epoch, such as 4kWh.
-    #[arg(long, group = "figures", value_parser = units::energy, allow_hyphen_values = true)]
-    energy: Option<i64>,
+    /// The most that it delivers in each epoch, such as 4kWh, or a power such as 16kW.
+    #[arg(long, group = "figures", value_parser = Limit::parse, allow_hyphen_values = true)]
+    energy: Option<Limit>,
     #[command(flatten)]
     options: Options,
 }
@@ -50,8 +58,14 @@ impl Change {
                 "the node shows a PPA without a version".to_owned(),
             ));
         };
-        let figures = (self.price.unwrap_or(old.price), self.energy.unwrap_or(old.energy));
-        let differs = |version: &Version| (version.price, version.energy) != figures;
+
+        let new_energy = self
+            .energy
+            .map(|limit| limit.per_epoch(calendar.epoch_ms()))
+            .transpose()?;
+        let price = self.price.unwrap_or(old.price);
+        let energy = new_energy.unwrap_or(old.energy);
+        let differs = |version: &Version| (version.price, version.energy) != (price, energy);
         let later = ppa
             .versions
             .iter()
@@ -60,34 +74,36 @@ impl Change {
         let lost: Vec<_> = later
             .filter(|version| differs(version) || !session.is_from_start())
             .collect();
-        if let [next, more @ ..] = &lost[..] {
-            let more = if more.is_empty() {
-                String::new()
-            } else {
-                format!(", and {} more", more.len())
-            };
-            session.require_force(&format!(
-                "this would drop the later change of {} to {} and {} from {}{more}",
-                quoted(ppa.id()),
-                cents(next.price),
-                kwh(next.energy),
-                calendar.show(next.valid_from)
-            ))?;
-        }
-        let (effect, drops) = (self.effect(&ppa), newest.valid_from > first);
+        let harm = describe_loss(&session, &ppa, &lost);
+
+        let effect = self.effect(&ppa, new_energy);
+        let drops = newest.valid_from > first;
+        let wanted = Request {
+            subject: ppa.id().to_owned(),
+            from: given,
+            kind: Kind::Version { price, energy },
+        };
         if !drops && !differs(old) {
+            conflicts::resolve(&session, &wanted, slice::from_ref(&ppa), Effect::Nothing).await?;
             say(&format!(
                 "Nothing was changed: from {}, {effect} already.",
                 calendar.show(old.valid_from)
             ));
             return Ok(());
         }
-        let mut request = Replace::new(&newest.id, "", figures.0, figures.1).drop_later(drops);
+        conflicts::resolve(&session, &wanted, slice::from_ref(&ppa), Effect::Write { harm }).await?;
+
+        let mut request = Replace::new(&newest.id, "", price, energy).drop_later(drops);
         request.valid_from = given;
         let response = send(&session, &ppa, request).await?;
         if session.report_waiting(&response, given, &effect) {
+            rivals::warn(&session, &ppa, &response.decode::<Pending>()?, price).await;
+            if first < calendar.current() {
+                say(SENT_BILLS);
+            }
             return Ok(());
         }
+
         let written: WrittenContract = response.parse(Replace::NAME)?;
         let first = written.fields.valid_from.unwrap_or(first);
         say(&format!(
@@ -106,20 +122,15 @@ impl Change {
         if let Some(note) = written.note {
             text::note(&format!("warning: {note}"));
         }
-        session.advise_sealing(first..lifetime.end).await;
+        if resealing::advise(&session, &ppa.current.fields, first..lifetime.end).await {
+            say(SENT_BILLS);
+        }
         Ok(())
     }
 
-    fn effect(&self, ppa: &Ppa) -> String {
-        let bound = if ppa.current.fields.delivery == "firm" {
-            "a firm"
-        } else {
-            "up to"
-        };
+    fn effect(&self, ppa: &Ppa, energy: Option<i64>) -> String {
         let price = self.price.map(|price| format!("costs {}", cents(price)));
-        let energy = self
-            .energy
-            .map(|energy| format!("delivers {bound} {} per epoch", kwh(energy)));
+        let energy = energy.map(|energy| describe_delivery(ppa, energy));
         format!("{} {}", quoted(ppa.id()), both(price, energy))
     }
 
@@ -143,6 +154,50 @@ impl Change {
             _ => " Earlier epochs keep their terms, which `gridseal ppa list` shows.".to_owned(),
         }
     }
+}
+
+/// What a version with this energy delivers, given the limits that it inherits.
+fn describe_delivery(ppa: &Ppa, energy: i64) -> String {
+    let fields = &ppa.current.fields;
+    let bound = if fields.delivery == "firm" {
+        "a firm"
+    } else {
+        "up to"
+    };
+    match fields.load_max {
+        Some(max) if max < energy => {
+            format!(
+                "delivers {bound} {} per epoch (not {}, which is above its load_max)",
+                kwh(max),
+                kwh(energy)
+            )
+        }
+        _ if energy < fields.load_min => {
+            format!(
+                "delivers nothing ({} is below its load_min of {})",
+                kwh(energy),
+                kwh(fields.load_min)
+            )
+        }
+        _ => format!("delivers {bound} {} per epoch", kwh(energy)),
+    }
+}
+
+/// Names the later versions that a change would drop, if there are any.
+fn describe_loss(session: &Session<'_>, ppa: &Ppa, lost: &[&Version]) -> Option<String> {
+    let (next, more) = lost.split_first()?;
+    let more = if more.is_empty() {
+        String::new()
+    } else {
+        format!(", and {} more", more.len())
+    };
+    Some(format!(
+        "this would drop the later change of {} to {} and {} from {}{more}",
+        quoted(ppa.id()),
+        cents(next.price),
+        kwh(next.energy),
+        session.calendar.show(next.valid_from)
+    ))
 }
 
 fn both(price: Option<String>, energy: Option<String>) -> String {
@@ -174,7 +229,7 @@ async fn send(session: &Session<'_>, ppa: &Ppa, mut request: Replace) -> Result<
             .take(LONGEST_ID - suffix.len())
             .chain(suffix.chars())
             .collect();
-        let response = session.send(&request).await?;
+        let response = session.send_version(&request).await?;
         match response.code() {
             "contract_exists" => {}
             "contract_changed" => {

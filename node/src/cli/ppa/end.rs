@@ -1,12 +1,19 @@
 //! `gridseal ppa end`: cancels a PPA.
 
+use std::slice;
+
 use clap::Args;
+use ledger::model::contract::Change;
 use protocol::Call as _;
 use protocol::request::contract::Cancel;
 use protocol::response::books::contract::WrittenContract;
+use protocol::response::books::ppa::Ppa;
 
+use super::conflicts::{self, Effect};
+use super::resealing;
 use super::session::{Options, Session};
-use super::wording::say;
+use super::waiting::{Kind, Request};
+use super::wording::{how_to_replace, say};
 use crate::cli::Failure;
 use crate::cli::support::program_name::quoted;
 
@@ -39,18 +46,36 @@ impl End {
             None => lifetime.end <= wanted || lifetime.is_empty(),
             Some(_) => lifetime.end == wanted || ppa.cancelled_from == given,
         };
+
+        let ending = Request {
+            subject: ppa.id().to_owned(),
+            from: given,
+            kind: Kind::Status(Change::Cancel),
+        };
         if is_done {
+            conflicts::resolve(&session, &ending, slice::from_ref(&ppa), Effect::Nothing).await?;
             say(&format!(
                 "Nothing was changed: from {old_end}, {id} already delivers nothing."
             ));
+            if given.is_none() && !lifetime.is_empty() {
+                advise_voiding(&ppa);
+            }
             return Ok(());
         }
-        if wanted > lifetime.end.max(lifetime.start) {
-            session.require_force(&match lifetime.end < ppa.expiry() {
-                true => format!("{id} ends at {old_end}, so a later end makes it deliver again in between"),
-                false => format!("{id} expires at {old_end}, and a later end can't extend it"),
-            })?;
-        }
+
+        let harm = if wanted <= lifetime.end.max(lifetime.start) {
+            None
+        } else if lifetime.end < ppa.expiry() {
+            Some(format!(
+                "{id} ends at {old_end}, so a later end makes it deliver again in between"
+            ))
+        } else {
+            Some(format!(
+                "{id} expires at {old_end}, and a later end can't extend it"
+            ))
+        };
+        conflicts::resolve(&session, &ending, slice::from_ref(&ppa), Effect::Write { harm }).await?;
+
         let mut request = Cancel::new(ppa.id());
         // For a key with roles, the ledger's own default is the next epoch, plus the notice.
         request.valid_from = if session.has_roles() { given } else { Some(wanted) };
@@ -80,9 +105,16 @@ impl End {
             "From {}, {id} delivers nothing. {remark}",
             calendar.show(end)
         ));
-        session
-            .advise_sealing(end.min(lifetime.end).max(lifetime.start)..end.max(lifetime.end))
-            .await;
+        if given.is_none() && end > lifetime.start {
+            advise_voiding(&ppa);
+        }
+
+        let changed = end.min(lifetime.end).max(lifetime.start)..end.max(lifetime.end);
+        resealing::advise(&session, &ppa.current.fields, changed).await;
         Ok(())
     }
+}
+
+fn advise_voiding(ppa: &Ppa) {
+    say(&format!("If its terms were wrong, {}.", how_to_replace(ppa.id())));
 }

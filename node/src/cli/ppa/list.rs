@@ -1,18 +1,24 @@
-//! `gridseal ppa list`: the PPAs in merit order, with a row for each version.
+//! `gridseal ppa list`: the PPAs in merit order, with a row for each version, and the requests that wait.
+
+use std::collections::BTreeMap;
 
 use clap::Args;
-use protocol::request::asset;
-use protocol::response::books::ppa::Ppa;
+use ledger::model::contract::Change;
+use protocol::request::{access, asset};
+use protocol::response::books::ppa::{Ppa, Version};
 
 use super::calendar::Calendar;
+use super::generated::{Origin, UNLIMITED};
 use super::order::{later_orders, ranked};
 use super::session::PATIENCE;
+use super::waiting::{self, Kind, Waiting};
 use super::wording::{cents, kwh, names, say};
 use crate::cli::support::client::{Connection, print};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
 use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, table, text};
+use server::client::Client;
 use server::outln;
 
 /// Each column's heading, and whether it is aligned to the right.
@@ -30,13 +36,18 @@ const COLUMNS: [(&str, bool); 11] = [
     ("delivered", true),
 ];
 
-/// List the PPAs in each seller's merit order, with their versions. Ended ones are included.
+/// List the PPAs in each seller's merit order, with their versions and what waits for approval. Ended ones are included.
+///
+/// The contracts of a community, a certified study or the demonstration are summed up in a line, unless you name an asset.
 #[derive(Debug, Args)]
 pub(super) struct List {
     /// Only the PPAs under which this asset sells or buys.
     asset: Option<String>,
+    /// Also list each contract of communities, certified studies and the demonstration.
+    #[arg(long)]
+    all: bool,
     /// The time zone of dates, such as Europe/Berlin.
-    #[arg(long, value_name = "ZONE", default_value = "UTC")]
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
     zone: String,
     /// Print the items of `contract.history`: in Wh, millionths of the currency and epochs.
     #[arg(long)]
@@ -61,24 +72,118 @@ impl List {
         if self.json {
             return print(&ppas, true);
         }
-        if ppas.is_empty() {
-            say("There are no PPAs; `gridseal ppa add` makes one.");
-            return Ok(());
+
+        let requests = self.requests(&client, &all).await?;
+        let is_summed = !self.all && self.asset.is_none();
+        if is_summed {
+            ppas.retain(|ppa| Origin::of(ppa).is_none());
         }
-        let rows: Vec<_> = ppas.iter().flat_map(|ppa| rows(ppa, &calendar)).collect();
-        outln!(
-            "{}",
-            table::render(
-                &COLUMNS.map(|(head, _)| head),
-                &COLUMNS.map(|(_, right)| right),
-                &rows
-            )
-        );
-        for sales in ppas.chunk_by(|a, b| a.roles()[0] == b.roles()[0]) {
-            announce(sales, &calendar);
+        if all.is_empty() {
+            say("There are no PPAs; `gridseal ppa add` makes one.");
+        }
+        print_table(&ppas, &calendar);
+        print_waiting(&ppas, &requests, &calendar);
+        if is_summed {
+            print_generated(&all);
         }
         Ok(())
     }
+
+    /// The requests that the reader has signed or is asked to sign.
+    async fn requests(&self, client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+        let mut requests = Vec::new();
+        for signed in [true, false] {
+            requests.extend(waiting::read(client, access::Pending::new().signed(signed), ppas).await?);
+        }
+        requests.sort_by_key(|waiting| (waiting.request.from, waiting.digest));
+        requests.dedup_by_key(|waiting| waiting.digest);
+
+        requests.retain(|waiting| match (&waiting.request.kind, &self.asset) {
+            (Kind::Add(new), Some(asset)) => new.roles.contains(asset),
+            _ => true,
+        });
+        Ok(requests)
+    }
+}
+
+fn print_table(ppas: &[&Ppa], calendar: &Calendar) {
+    if ppas.is_empty() {
+        return;
+    }
+
+    let rows: Vec<_> = ppas.iter().flat_map(|ppa| rows(ppa, calendar)).collect();
+    outln!(
+        "{}",
+        table::render(
+            &COLUMNS.map(|(head, _)| head),
+            &COLUMNS.map(|(_, right)| right),
+            &rows
+        )
+    );
+    if ppas
+        .iter()
+        .any(|ppa| is_placeholder(ppa, ppa.current.fields.price))
+    {
+        say("Where no price is shown, the community file has it.");
+    }
+    for sales in ppas.chunk_by(|a, b| a.roles()[0] == b.roles()[0]) {
+        announce(sales, calendar);
+    }
+}
+
+fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar) {
+    for ppa in ppas {
+        // The other side may have confirmed it, and third parties not yet.
+        let confirms = |waiting: &Waiting| {
+            waiting.request.subject == ppa.id() && waiting.request.kind == Kind::Status(Change::Confirm)
+        };
+        if let Some(offer) = &ppa.current.offer
+            && ppa.is_proposal()
+            && ppa.cancelled_from.is_none()
+            && !offer.lapsed
+            && !requests.iter().any(confirms)
+        {
+            say(&format!(
+                "The proposal {} waits for the operator of {}.",
+                quoted(ppa.id()),
+                quoted(&offer.offered_to)
+            ));
+        }
+    }
+
+    for waiting in requests {
+        say(&format!("The {}:", waiting.describe(calendar)));
+        say(&format!("  gridseal approve {} --key FILE", waiting.digest));
+    }
+}
+
+fn print_generated(all: &[Ppa]) {
+    let mut counts = BTreeMap::<Origin<'_>, usize>::new();
+    for origin in all.iter().filter_map(Origin::of) {
+        *counts.entry(origin).or_default() += 1;
+    }
+
+    for (origin, count) in &counts {
+        let noun = if *count == 1 { "contract" } else { "contracts" };
+        say(&format!("{origin} has {count} {noun}."));
+    }
+    if !counts.is_empty() {
+        say("`gridseal ppa list --all` lists them too.");
+    }
+}
+
+/// The ledger holds 0 for a price that only the community file has.
+fn is_placeholder(ppa: &Ppa, price: i64) -> bool {
+    price == 0 && Origin::of(ppa).is_some()
+}
+
+fn limit(ppa: &Ppa, version: &Version) -> String {
+    if version.energy >= UNLIMITED && Origin::of(ppa).is_some() {
+        return "no limit".to_owned();
+    }
+    kwh(version
+        .energy
+        .min(ppa.current.fields.load_max.unwrap_or(i64::MAX)))
 }
 
 /// Prints the coming changes of a seller's PPAs that the table doesn't show.
@@ -134,16 +239,18 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
             "active" if now < start => "upcoming",
             status => status,
         };
-        let [from, until] = [start, end].map(|epoch| match start < end && epoch < u64::MAX {
+        let [from, until] = [start, end].map(|epoch| match start < end && (1..u64::MAX).contains(&epoch) {
             true => calendar.show(epoch),
             false => "-".to_owned(),
         });
         let once = |cell| if version.id == fields.id { cell } else { "" };
-        let (priority, energy, price) = (
-            ppa.priority_in(now).to_string(),
-            kwh(version.energy),
-            cents(version.price),
-        );
+        let priority = ppa.priority_in(now).to_string();
+        let energy = limit(ppa, version);
+        let price = if is_placeholder(ppa, version.price) {
+            "-".to_owned()
+        } else {
+            cents(version.price)
+        };
         let cells = [
             once(seller),
             once(&priority),

@@ -1,14 +1,23 @@
 //! `gridseal ppa`: the life of a PPA in kWh, cents and dates.
 //!
-//! Each write first reads the history. It sends nothing if all is as wanted already, or if it would undo an earlier decision.
+//! Each write first reads the history. It sends nothing if all is as wanted already, or if it would undo an earlier decision
+//! or conflict with a request that still waits.
 
 mod add;
+mod booked;
 mod calendar;
 mod change;
+mod conflicts;
 mod end;
+mod figures;
+mod generated;
 mod list;
 mod order;
+mod place;
+mod resealing;
+mod rivals;
 mod session;
+mod waiting;
 mod wording;
 
 use clap::{Args, Subcommand};
@@ -22,11 +31,12 @@ use super::{Failure, text};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  gridseal ppa add sun --seller roof --buyer bakery --energy 5kWh --price 20ct
+  gridseal ppa add sun --seller roof --buyer bakery --energy 5kWh --price 20ct --from 2026-11-01
   gridseal ppa change sun --price 21ct --from start         correct a mistake
   gridseal ppa change sun --price 22ct --from 2027-02-01    a new price from that day on
   gridseal ppa order roof sun                               serve this PPA first
   gridseal ppa end sun --from 2028-01-01
+  gridseal ppa end sun --from start                         void it, to add it with other terms
   gridseal ppa list
 
 Exit codes: 0 done, or signed and waiting for others; 1 refused, and nothing was changed; 2 invalid usage; 3 no response.")]

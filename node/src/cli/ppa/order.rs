@@ -1,6 +1,7 @@
 //! `gridseal ppa order`: sets the merit order of a seller's sales.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use clap::Args;
 use protocol::Call as _;
@@ -8,7 +9,11 @@ use protocol::request::meritorder::Set;
 use protocol::response::books::contract::Contract;
 use protocol::response::books::ppa::Ppa;
 
+use super::booked::Booked;
+use super::conflicts::{self, Effect};
+use super::resealing;
 use super::session::{Options, Session};
+use super::waiting::{Kind, Request};
 use super::wording::{self, names, say};
 use crate::cli::Failure;
 use crate::cli::support::ppas;
@@ -50,29 +55,33 @@ impl Order {
             "{seller} serves in this order: {}",
             names(shown.map(|(_, ppa)| ppa.id()))
         );
-        let is_set = |epoch| wanted.is_sorted_by(|a, b| a.priority_in(epoch) < b.priority_in(epoch));
-        if changes(&wanted, first).into_iter().all(is_set) {
+        let ids: Vec<String> = wanted.iter().map(|ppa| ppa.id().to_owned()).collect();
+        let ordering = Request {
+            subject: self.seller.clone(),
+            from: given,
+            kind: Kind::Order(ids.clone()),
+        };
+
+        if is_set_from(&wanted, first) {
+            conflicts::resolve(&session, &ordering, &all, Effect::Nothing).await?;
             say(&format!(
                 "Nothing was changed: from {}, {effect}.",
                 calendar.show(first)
             ));
+            self.advise_backdating(&session, &wanted)?;
         } else {
-            // An undated order that was deferred is such a later order, and repeating it must succeed.
-            let may_be_deferred = given.is_none() && session.has_roles();
-            let later = later_orders(&wanted, first).find(|epoch| !(may_be_deferred && is_set(*epoch)));
+            // Nothing is lost if the later order is this one, which is being backdated or was deferred.
+            let later = later_orders(&wanted, first).find(|epoch| !is_set(&wanted, *epoch));
             let later =
                 later.map(|epoch| format!("drop the later order of {seller}, from {}", calendar.show(epoch)));
             let pool = split_pool(&wanted, first)
                 .map(|pool| format!("split the pool of {}, which then no longer share", names(pool)));
             let rank = changed_rank(&session, &wanted, first).await?;
             let harms: Vec<String> = [later, pool, rank].into_iter().flatten().collect();
-            if !harms.is_empty() {
-                session.require_force(&format!("this would {}", harms.join(", and ")))?;
-            }
-            let request = Set::new(
-                &self.seller,
-                wanted.iter().map(|ppa| ppa.id().to_owned()).collect(),
-            );
+            let harm = (!harms.is_empty()).then(|| format!("this would {}", harms.join(", and ")));
+            conflicts::resolve(&session, &ordering, &all, Effect::Write { harm }).await?;
+
+            let request = Set::new(&self.seller, ids);
             let response = session.send_dated(request, Set::valid_from).await?;
             if !session.report_waiting(&response, given, &effect) {
                 let order: Vec<Contract> = response.parse(Set::NAME)?;
@@ -81,7 +90,11 @@ impl Order {
                     .and_then(|item| item.fields.valid_from)
                     .unwrap_or(first);
                 say(&format!("From {}, {effect}.", calendar.show(first)));
-                session.advise_sealing(first..u64::MAX).await;
+                self.advise_backdating(&session, &wanted)?;
+
+                let span = span(&wanted);
+                let changed = first.max(span.start)..span.end;
+                resealing::advise_where(&session, Booked::To(&[self.seller.as_str()]), changed).await;
             }
         }
         for ppa in foreign.into_iter().filter(|ppa| lives(ppa)) {
@@ -92,6 +105,26 @@ impl Order {
                 quoted(ppa.roles()[1])
             ));
         }
+        Ok(())
+    }
+
+    /// After an undated order, prints the command that gives earlier epochs the same one.
+    fn advise_backdating(&self, session: &Session<'_>, wanted: &[&Ppa]) -> Result<(), Failure> {
+        let span = span(wanted);
+        if session.date()?.is_some()
+            || span.is_empty()
+            || span.start >= session.calendar.next()
+            || is_set_from(wanted, span.start)
+        {
+            return Ok(());
+        }
+
+        // The unnamed PPAs follow in the order of the command's date, so they must be named if that was another.
+        let (named, rest) = wanted.split_at(self.ids.len());
+        let listed = if is_set(rest, span.start) { named } else { wanted };
+        let ids: Vec<&str> = listed.iter().map(|ppa| ppa.id()).collect();
+        say("Earlier epochs keep their order. To correct them too:");
+        say(&command(session, &self.seller, &ids, span.start, false));
         Ok(())
     }
 
@@ -113,6 +146,47 @@ impl Order {
         wanted.extend(rest);
         Ok(wanted)
     }
+}
+
+/// The indented command that sets an order from an epoch on.
+pub(super) fn command(session: &Session<'_>, seller: &str, ids: &[&str], from: u64, force: bool) -> String {
+    let mut options = format!("--from {}", session.calendar.argument(from));
+    if force {
+        options += " --force";
+    }
+    if session.operates(seller) {
+        options += &session.key_option();
+    }
+
+    let words: Vec<&str> = [seller].into_iter().chain(ids.iter().copied()).collect();
+    let arguments = words.iter().copied().map(quoted).collect::<Vec<_>>().join(" ");
+    // Another party may have chosen an id that looks like an option.
+    if words.iter().any(|word| word.starts_with('-')) {
+        return format!("  gridseal ppa order {options} -- {arguments}");
+    }
+    format!("  gridseal ppa order {arguments} {options}")
+}
+
+/// The epochs from the first start to the last end of those that aren't void.
+fn span(ppas: &[&Ppa]) -> Range<u64> {
+    let lifetimes = ppas
+        .iter()
+        .map(|ppa| ppa.lifetime())
+        .filter(|lifetime| !lifetime.is_empty());
+    lifetimes
+        .reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
+        .unwrap_or_default()
+}
+
+/// Whether the PPAs have this order in an epoch, without a tie.
+fn is_set(order: &[&Ppa], epoch: u64) -> bool {
+    order.is_sorted_by(|a, b| a.priority_in(epoch) < b.priority_in(epoch))
+}
+
+fn is_set_from(order: &[&Ppa], first: u64) -> bool {
+    changes(order, first)
+        .into_iter()
+        .all(|epoch| is_set(order, epoch))
 }
 
 /// The PPAs in the merit order of an epoch.
@@ -139,7 +213,7 @@ pub(super) fn later_orders(ppas: &[&Ppa], first: u64) -> impl Iterator<Item = u6
 }
 
 /// Two PPAs that share in a pool, which any order splits.
-fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2]> {
+pub(super) fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2]> {
     changes(ppas, first).into_iter().find_map(|epoch| {
         let mut pools = BTreeMap::new();
         ppas.iter()

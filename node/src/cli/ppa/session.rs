@@ -1,24 +1,26 @@
-//! What all writes share: their options, the key's roles, sending, and the advice on signatures and seals.
+//! What all writes share: their options, the key's roles, sending, and the advice on signatures.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use clap::Args;
-use ledger::{AssetId, Role, Scope};
-use proofs::bill::{MOST_EPOCHS, is_of_community};
+use ledger::{AssetId, Digest, Role, Scope};
+use proofs::bill::is_of_community;
 use protocol::Call;
 use protocol::input::{Json, parse};
-use protocol::request::{access, asset, balancing, contract};
+use protocol::request::{access, asset, contract};
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
+use protocol::review::years_around;
+use serde_json::json;
 
+use super::booked::Booked;
 use super::calendar::Calendar;
 use super::wording::say;
-use crate::cli::Failure;
 use crate::cli::support::client::{Connection, random_key};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
 use crate::cli::support::program_name::quoted;
+use crate::cli::{Failure, text};
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
 use server::keys::identity::key_x;
 
@@ -32,9 +34,10 @@ pub(super) struct Options {
     #[arg(long, value_name = "WHEN")]
     from: Option<String>,
     /// The time zone of dates, such as Europe/Berlin.
-    #[arg(long, value_name = "ZONE", default_value = "UTC")]
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
     zone: String,
-    /// Do it even if it overlaps or undoes something else. The refusal without it says what.
+    /// Do it even if it overlaps or undoes something else, and withdraw your waiting requests that conflict with it. The refusal
+    /// without it says what.
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -48,7 +51,7 @@ pub(super) struct Session<'a> {
     /// What the key operates; `None` if writes need no role and nobody's consent.
     operated: Option<Vec<Scope>>,
     /// Whether the key is known to be in a cluster that seals by its own policy.
-    seals_itself: bool,
+    pub(super) seals_itself: bool,
 }
 
 impl<'a> Session<'a> {
@@ -65,7 +68,38 @@ impl<'a> Session<'a> {
         if let Some(key) = session.client.signer() {
             session.read_rights(key_x(&key)).await?;
         }
+        session
+            .warn_of_distant_number("from", options.from.as_deref())
+            .await?;
         Ok(session)
+    }
+
+    /// Warns of an option such as `--from 202702`, which is an epoch in 1975.
+    pub(super) async fn warn_of_distant_number(
+        &self,
+        option: &'static str,
+        value: Option<&str>,
+    ) -> Result<(), Failure> {
+        let value = value.unwrap_or_default();
+        let Ok(number @ 1..) = value.parse::<u64>() else {
+            return Ok(());
+        };
+        // A number that is refused needs no warning.
+        self.calendar.read(option, value)?;
+
+        let near = years_around(number, self.calendar.epoch_ms());
+        if near.contains(&self.calendar.current()) {
+            return Ok(());
+        }
+        // A node with an alarm refuses this read, which is no reason to give up the write.
+        if let Ok(None) = Booked::Anywhere.last(&self.client, near).await {
+            text::note(&format!(
+                "warning: --{option} {number} is read as the epoch that begins at {}, years from today and from every booked epoch. \
+                 A date is written like 2027-02-01",
+                self.calendar.show(number)
+            ));
+        }
+        Ok(())
     }
 
     async fn read_rights(&mut self, key: String) -> Result<(), Failure> {
@@ -121,6 +155,26 @@ impl<'a> Session<'a> {
             true => Ok(Some(ppa.lifetime().start)),
             false => self.date(),
         }
+    }
+
+    pub(super) fn is_forced(&self) -> bool {
+        self.options.force
+    }
+
+    /// This command's `--key`, if it has one, for the commands that it prints.
+    pub(super) fn key_option(&self) -> String {
+        match &self.options.connection.credentials.key {
+            Some(file) => format!(" --key {}", quoted(&file.to_string_lossy())),
+            None => String::new(),
+        }
+    }
+
+    /// The indented command that withdraws a waiting request.
+    pub(super) fn withdrawal(&self, digest: Digest) -> String {
+        format!(
+            "  gridseal call access.withdraw digest={digest}{}",
+            self.key_option()
+        )
     }
 
     /// Refuses for this reason, unless `--force` is given.
@@ -181,6 +235,18 @@ impl<'a> Session<'a> {
             .await?)
     }
 
+    /// Sends a new version with its date as a time. The node would warn of a price step in five years if that came as a number.
+    pub(super) async fn send_version(&self, version: &contract::Replace) -> Result<ApiResponse, Failure> {
+        let mut body = json!(version);
+        if let Some(from) = version.valid_from {
+            body["valid_from"] = self.calendar.argument(from).into();
+        }
+
+        let mut request = ApiRequest::of(version).with_key(random_key()?);
+        request.body = Some(body.to_string().into());
+        Ok(self.client.call(0, &request).await?)
+    }
+
     /// Sends an action whose default date would reach into the past, unless another party's consent applies.
     ///
     /// Only the ledger knows whether it does. So without `--from`, the action is tried for the next epoch. If that has to wait, it is
@@ -224,57 +290,10 @@ impl<'a> Session<'a> {
             missing_in_words(&response.body["missing"])
         ));
         say(&format!("  gridseal approve {} --key FILE", waiting.pending.0));
+        if waiting.valid_from.is_none() {
+            say("Until then, you can withdraw it:");
+            say(&self.withdrawal(waiting.pending.0));
+        }
         true
-    }
-
-    /// Says how the bills of the changed epochs become final, if any of them have ended.
-    pub(super) async fn advise_sealing(&self, changed: Range<u64>) {
-        let ended = changed.start..changed.end.min(self.calendar.current());
-        if ended.is_empty() {
-            return;
-        }
-        if self.seals_itself {
-            return say(
-                "This reaches epochs that have ended. Their bills are final once the nodes have sealed them.",
-            );
-        }
-        // The write has succeeded, so a failed read must not fail the command.
-        let periods = self
-            .periods_to_seal(&ended)
-            .await
-            .unwrap_or_else(|_| vec![[ended.start, ended.end - 1]]);
-        if !periods.is_empty() {
-            say(
-                "This reaches epochs that have ended. Once their values are booked, seal them for final bills:",
-            );
-        }
-        for [first, last] in periods.iter().rev() {
-            say(&format!("  gridseal seal --from {first} --to {last}"));
-        }
-    }
-
-    /// Periods that `seal` accepts, newest first. Of a longer range, such as that of a contract since 1970, only booked epochs count.
-    async fn periods_to_seal(&self, epochs: &Range<u64>) -> Result<Vec<[u64; 2]>, Failure> {
-        if epochs.end - epochs.start <= MOST_EPOCHS {
-            return Ok(vec![[epochs.start, epochs.end - 1]]);
-        }
-        let mut periods: Vec<[u64; 2]> = Vec::new();
-        loop {
-            let before = periods.last().map_or(epochs.end, |[first, _]| *first);
-            let mut page = self
-                .client
-                .fetch(0, &balancing::Epochs::new().before(before).limit(1000))
-                .await?;
-            page.retain(|booked| (epochs.start..before).contains(&booked.epoch));
-            if page.is_empty() {
-                return Ok(periods);
-            }
-            for booked in page {
-                match periods.last_mut() {
-                    Some([first, last]) if *last < booked.epoch + MOST_EPOCHS => *first = booked.epoch,
-                    _ => periods.push([booked.epoch; 2]),
-                }
-            }
-        }
     }
 }

@@ -35,6 +35,14 @@ pub(super) fn names<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
     ids.into_iter().map(quoted).collect::<Vec<_>>().join(", ")
 }
 
+/// How to correct a term that no version can change.
+pub(super) fn how_to_replace(id: &str) -> String {
+    format!(
+        "void it with `gridseal ppa end {} --from start`, and add it again under a new id",
+        quoted(id)
+    )
+}
+
 /// Prints a line that may contain commands and other parties' ids.
 pub(super) fn say(line: &str) {
     server::outln!("{}", text::printable(&as_called(line)));

@@ -17,6 +17,7 @@ use server::outln;
 
 pub(super) use approve::Approve;
 pub(super) use pending::Pending;
+pub(super) use shown::action as decode_action;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 

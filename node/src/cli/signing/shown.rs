@@ -82,7 +82,7 @@ fn terms(shown: &ContractFields) -> Option<Terms> {
 }
 
 /// Decodes the base64url bytes of a pending action, which must have this digest.
-pub(super) fn action(encoded: &str, digest: Digest) -> Result<Action, Failure> {
+pub(in crate::cli) fn action(encoded: &str, digest: Digest) -> Result<Action, Failure> {
     let bytes = base64url_decode(encoded);
     let action = Action::from_bytes(&bytes.unwrap_or_default()).map_err(|error| {
         Failure::Refused(format!(

@@ -1,0 +1,78 @@
+//! Finds the epochs in which something is booked.
+
+use std::ops::Range;
+
+use ledger::base::units::EPOCHS;
+use proofs::bill::MOST_EPOCHS;
+use protocol::Call as _;
+use protocol::request::balancing::{Course, Epochs};
+use protocol::response::books::epoch::Exchanged;
+
+use crate::cli::Failure;
+use server::client::{ApiRequest, Client};
+
+/// Whose statements count.
+#[derive(Clone, Copy)]
+pub(super) enum Booked<'a> {
+    Anywhere,
+    To(&'a [&'a str]),
+}
+
+impl Booked<'_> {
+    /// The last booked epoch of a range.
+    pub(super) async fn last(self, client: &Client, epochs: Range<u64>) -> Result<Option<u64>, Failure> {
+        let before = epochs.end.min(EPOCHS - 1);
+        let last = match self {
+            Booked::Anywhere => last_anywhere(client, before).await?,
+            Booked::To(assets) => last_of(client, assets, before).await?,
+        };
+        Ok(last.filter(|last| epochs.contains(last)))
+    }
+
+    /// Periods that cover the booked epochs of a range and are short enough for `seal`, oldest first.
+    pub(super) async fn periods(
+        self,
+        client: &Client,
+        mut epochs: Range<u64>,
+    ) -> Result<Vec<Range<u64>>, Failure> {
+        let mut periods = Vec::new();
+        while let Some(last) = self.last(client, epochs.clone()).await? {
+            // Listing an asset's epochs would load them from the archive, so the first is found by bisection.
+            let mut lowest = epochs.start.max((last + 1).saturating_sub(MOST_EPOCHS));
+            let mut first = last;
+            while lowest < first {
+                let middle = lowest.midpoint(first) + 1;
+                match self.last(client, lowest..middle).await? {
+                    Some(earlier) => first = earlier,
+                    None => lowest = middle,
+                }
+            }
+
+            periods.push(first..last + 1);
+            epochs.end = first;
+        }
+        periods.reverse();
+        Ok(periods)
+    }
+}
+
+async fn last_anywhere(client: &Client, before: u64) -> Result<Option<u64>, Failure> {
+    let newest = client.fetch(0, &Epochs::new().before(before).limit(1)).await?;
+    Ok(newest.first().map(|booked| booked.epoch))
+}
+
+async fn last_of(client: &Client, assets: &[&str], before: u64) -> Result<Option<u64>, Failure> {
+    let mut last = None;
+    for asset in assets {
+        let request = Course::new(*asset).before(before).limit(1);
+        let response = client.call(0, &ApiRequest::of(&request)).await?;
+        // Another party's asset may have values in any booked epoch.
+        if response.code() == "missing_role" {
+            return last_anywhere(client, before).await;
+        }
+
+        let newest: Vec<Exchanged> = response.parse(Course::NAME)?;
+        last = last.max(newest.first().map(|booked| booked.epoch));
+    }
+    Ok(last)
+}

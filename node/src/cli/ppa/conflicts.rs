@@ -1,0 +1,112 @@
+//! Keeps a key from leaving a request open that its new one contradicts, since others could approve either for 30 days.
+
+use protocol::Call as _;
+use protocol::request::access::{Pending, Withdraw};
+use protocol::response::books::ppa::Ppa;
+
+use super::session::Session;
+use super::waiting::{self, Request, Waiting};
+use super::wording::say;
+use crate::cli::Failure;
+use server::keys::identity::key_x;
+
+/// What a command's request would do to the ledger.
+pub(super) enum Effect {
+    /// All is as wanted already.
+    Nothing,
+    /// It changes something. `harm` is another reason for which it needs `--force`.
+    Write { harm: Option<String> },
+}
+
+/// Refuses a request that does harm or conflicts with this key's waiting ones. With `--force`, it withdraws those instead.
+///
+/// Call it after all other checks, so that a refused command withdraws nothing.
+pub(super) async fn resolve(
+    session: &Session<'_>,
+    new: &Request,
+    ppas: &[Ppa],
+    effect: Effect,
+) -> Result<(), Failure> {
+    let calendar = &session.calendar;
+    let ppa = ppas.iter().find(|ppa| ppa.id() == new.subject);
+    let notice = ppa
+        .and_then(|ppa| ppa.current.offer.as_ref())
+        .map_or(0, |offer| offer.notice);
+    let start = |request: &Request| request.start(calendar.next(), notice);
+    let is_conflict = |old: &Waiting| {
+        // Repeating the first of two price steps, once it is approved, says nothing against the second.
+        let is_next_step = matches!(effect, Effect::Nothing) && start(&old.request) > start(new);
+        !is_next_step && new.conflicts_with(&old.request, calendar.next(), notice)
+    };
+    let (conflicts, others): (Vec<_>, Vec<_>) = own_requests(session, ppas)
+        .await?
+        .into_iter()
+        .partition(is_conflict);
+
+    let harm = match effect {
+        Effect::Nothing => None,
+        Effect::Write { harm } => harm,
+    };
+    if !conflicts.is_empty() && !session.is_forced() {
+        return Err(refusal(session, &conflicts, harm));
+    }
+    if let Some(harm) = harm {
+        session.require_force(&harm)?;
+    }
+
+    for old in &conflicts {
+        withdraw(session, old).await?;
+    }
+    for old in others {
+        if old.request.subject == new.subject && old.request != *new {
+            say(&format!(
+                "Your earlier {}. To withdraw it:",
+                old.describe(calendar)
+            ));
+            say(&session.withdrawal(old.digest));
+        }
+    }
+    Ok(())
+}
+
+async fn own_requests(session: &Session<'_>, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+    let Some(key) = session.client.signer() else {
+        return Ok(Vec::new());
+    };
+
+    let query = Pending::new().key(key_x(&key)).signed(true);
+    let mut own = waiting::read(&session.client, query, ppas).await?;
+    // A deferred request can't be withdrawn. It is in the PPA's history already, and the next change supersedes it.
+    own.retain(|waiting| waiting.deferred_until.is_none());
+    Ok(own)
+}
+
+/// Names all that `--force` would do.
+fn refusal(session: &Session<'_>, conflicts: &[Waiting], harm: Option<String>) -> Failure {
+    let mut lines = vec!["this conflicts with what you have signed before.".to_owned()];
+    for old in conflicts {
+        lines.push(format!(
+            "Your {}. Either have them approve it first:",
+            old.describe(&session.calendar)
+        ));
+        lines.push(format!("  gridseal approve {} --key FILE", old.digest));
+        lines.push("or withdraw it, which repeating your command with --force also does:".to_owned());
+        lines.push(session.withdrawal(old.digest));
+    }
+    lines.extend(harm.map(|harm| format!("It also needs --force because {harm}.")));
+    Failure::Refused(lines.join("\n"))
+}
+
+async fn withdraw(session: &Session<'_>, old: &Waiting) -> Result<(), Failure> {
+    let what = old.request.describe(&session.calendar);
+    let response = session.send(&Withdraw::new(old.digest)).await?;
+    if response.code() == "unknown_pending" {
+        return Err(Failure::Refused(format!(
+            "your request to {what} no longer waits, and may just have been approved; check `gridseal ppa list`, and try again"
+        )));
+    }
+
+    response.ok(Withdraw::NAME)?;
+    say(&format!("Your request to {what} is withdrawn."));
+    Ok(())
+}

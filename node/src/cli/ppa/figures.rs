@@ -1,0 +1,153 @@
+//! Reads a price and the limit of an epoch in the units that contracts use. No I/O.
+
+use billing::currency;
+use ledger::base::units::round_decimal;
+
+use crate::cli::Failure;
+use crate::cli::call::units;
+
+const HOUR_MS: i128 = 3_600_000;
+
+/// The most that a PPA delivers in an epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Limit {
+    WattHours(i64),
+    Watts(i64),
+}
+
+impl Limit {
+    pub(super) fn parse(text: &str) -> Result<Limit, String> {
+        let (number, unit) = split_unit(text);
+        let places = match unit {
+            "W" => 0,
+            "kW" | "kw" => 3,
+            "MW" => 6,
+            _ => {
+                let energy = units::energy(text).map_err(|why| format!("{why}, or a power such as 10kW"))?;
+                return Ok(Limit::WattHours(energy));
+            }
+        };
+
+        match shifted(number, places) {
+            Some(watts @ 0..) => Ok(Limit::Watts(watts)),
+            _ => Err("expected a power in whole watts and without a minus sign, such as 10kW".to_owned()),
+        }
+    }
+
+    /// The limit in watt-hours. A power is rounded down, so that it is never exceeded.
+    pub(super) fn per_epoch(self, epoch_ms: u64) -> Result<i64, Failure> {
+        let watts = match self {
+            Limit::WattHours(energy) => return Ok(energy),
+            Limit::Watts(watts) => watts,
+        };
+
+        match i64::try_from(i128::from(watts) * i128::from(epoch_ms) / HOUR_MS) {
+            Ok(0) if watts > 0 => Err(Failure::Usage(format!(
+                "--energy: {watts} W are less than 1 Wh in an epoch; expected a greater power"
+            ))),
+            Ok(energy) => Ok(energy),
+            Err(_) => Err(Failure::Usage("--energy: expected a smaller power".to_owned())),
+        }
+    }
+}
+
+/// Reads a price as millionths of the currency per kWh. The ledger names no currency, so any code stands for the parties' own.
+pub(super) fn price(text: &str) -> Result<i64, String> {
+    let (number, unit) = split_unit(text);
+    let in_currency = unit
+        .split_once('/')
+        .filter(|(code, _)| currency::code(code).is_some());
+    let places = match in_currency {
+        Some((_, "MWh")) => 3,
+        Some((_, "kWh" | "kwh")) => 6,
+        _ => return units::price(text).map_err(|why| format!("{why}, or a price such as 120EUR/MWh")),
+    };
+
+    shifted(number, places)
+        .ok_or_else(|| format!("expected a number with at most {places} decimals before {unit}"))
+}
+
+fn split_unit(text: &str) -> (&str, &str) {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    (number.trim(), unit.trim())
+}
+
+/// Moves the decimal point to the right. `None` unless that gives a whole number.
+fn shifted(number: &str, places: usize) -> Option<i64> {
+    let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
+    if decimals.trim_end_matches('0').len() > places {
+        return None;
+    }
+    round_decimal(&format!("{number}e{places}")).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use rand_xoshiro::SplitMix64;
+    use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
+
+    use super::*;
+
+    #[test]
+    fn a_price_is_the_same_in_every_unit() {
+        for text in ["12ct", "12ct/kWh", "120EUR/MWh", "120.000 gbp/MWh", "0.12USD/kWh"] {
+            assert_eq!(price(text), Ok(120_000), "{text}");
+        }
+        for text in [
+            "120",
+            "120EUR",
+            "120EUR/mWh",
+            "120ct/MWh",
+            "1,200EUR/MWh",
+            "0.0001EUR/MWh",
+            "EUR/MWh",
+        ] {
+            assert!(price(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_power_depends_on_the_length_of_an_epoch() {
+        for (text, minutes, energy) in [
+            ("10kW", 15, Some(2500)),
+            ("10kW", 60, Some(10_000)),
+            ("20kW", 5, Some(1666)),
+            ("1.5 MW", 30, Some(750_000)),
+            ("10kWh", 15, Some(10_000)),
+            ("0kW", 15, Some(0)),
+            ("3W", 15, None),
+            ("-1kW", 15, None),
+            ("1mW", 15, None),
+        ] {
+            let limit = Limit::parse(text).ok();
+            assert_eq!(
+                limit.and_then(|limit| limit.per_epoch(minutes * 60_000).ok()),
+                energy,
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn random_text_is_refused_or_read_as_its_value() {
+        const PIECES: [&str; 10] = ["0", "1", "7", "25", ".", "-", ",", "e", "€", " "];
+        let mut random = SplitMix64::seed_from_u64(1);
+        let mut accepted = 0;
+        for length in (0..6).cycle().take(3_000) {
+            let number: String = (0..length)
+                .map(|_| PIECES[(random.next_u64() % 10) as usize])
+                .collect();
+            let power = Limit::parse(&format!("{number}kW")).ok();
+            let Ok(millionths) = price(&format!("{number}EUR/MWh")) else {
+                assert_eq!(power, None, "{number}");
+                continue;
+            };
+
+            let value: f64 = number.trim().parse().expect("only numbers are accepted");
+            assert!((value * 1000.0 - millionths as f64).abs() < 0.01, "{number}");
+            assert_eq!(power, (millionths >= 0).then_some(Limit::Watts(millionths)));
+            accepted += 1;
+        }
+        assert!(accepted > 250, "{accepted}");
+    }
+}

@@ -1,0 +1,63 @@
+//! Says which epochs need new seals after a write.
+
+use std::ops::Range;
+
+use proofs::bill::MOST_EPOCHS;
+use protocol::response::books::contract::ContractFields;
+
+use super::booked::Booked;
+use super::session::Session;
+use super::wording::say;
+
+/// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.
+pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {
+    if ppa.delivery != "firm" {
+        let sides = [ppa.asset.as_str(), ppa.partner.as_str()];
+        return advise_where(session, Booked::To(&sides), changed).await;
+    }
+
+    // A firm PPA delivers without values. Of a long range, such as that of a contract since 1970, only booked epochs count.
+    let ended = ended(session, &changed);
+    if ended.is_empty() || ended.end - ended.start > MOST_EPOCHS {
+        return advise_where(session, Booked::Anywhere, changed).await;
+    }
+    report(session, &[ended]);
+    true
+}
+
+/// Advises on those of the changed epochs that have ended and are booked. Returns whether there are any.
+pub(super) async fn advise_where(session: &Session<'_>, booked: Booked<'_>, changed: Range<u64>) -> bool {
+    let ended = ended(session, &changed);
+    if ended.is_empty() {
+        return false;
+    }
+
+    match booked.periods(&session.client, ended.clone()).await {
+        Ok(periods) if periods.is_empty() => return false,
+        Ok(periods) => report(session, &periods),
+        // The write has succeeded, so a failed read must not fail the command.
+        Err(_) => report(session, &[ended]),
+    }
+    true
+}
+
+fn ended(session: &Session<'_>, epochs: &Range<u64>) -> Range<u64> {
+    epochs.start..epochs.end.min(session.calendar.current())
+}
+
+fn report(session: &Session<'_>, periods: &[Range<u64>]) {
+    if session.seals_itself {
+        return say(
+            "This reaches epochs that have ended. Their bills are final once the nodes have sealed them.",
+        );
+    }
+
+    say("This reaches epochs that have ended. Once their values are booked, seal them for final bills:");
+    for period in periods {
+        say(&format!(
+            "  gridseal seal --from {} --to {}",
+            period.start,
+            period.end - 1
+        ));
+    }
+}

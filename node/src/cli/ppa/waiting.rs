@@ -1,0 +1,270 @@
+//! Reads the requests about PPAs that wait for signatures, and describes them.
+
+use ledger::model::contract::{Change, Direction, Terms};
+use ledger::{Action, ContractId, Digest, Epoch};
+use protocol::request::access::Pending;
+use protocol::response::books::ppa::Ppa;
+use protocol::response::books::write::Missing;
+use serde_json::json;
+
+use super::calendar::Calendar;
+use super::wording::{cents, kwh, names};
+use crate::cli::Failure;
+use crate::cli::signing::decode_action;
+use crate::cli::support::program_name::quoted;
+use server::client::{Client, missing_in_words};
+
+/// A write about PPAs. A repeated command makes an equal request.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Request {
+    /// The PPA's first id, or the seller of an order.
+    pub(super) subject: String,
+    pub(super) from: Option<u64>,
+    pub(super) kind: Kind,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Add(NewPpa),
+    Version { price: i64, energy: i64 },
+    Status(Change),
+    Order(Vec<String>),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct NewPpa {
+    /// The seller and the buyer.
+    pub(super) roles: [String; 2],
+    pub(super) price: i64,
+    pub(super) energy: i64,
+    pub(super) delivery: String,
+    pub(super) total: Option<i64>,
+    /// The epoch after its last one, or `u64::MAX`.
+    pub(super) end: u64,
+}
+
+impl NewPpa {
+    fn of(terms: &Terms) -> NewPpa {
+        let roles = match terms.direction {
+            Direction::To => [&terms.asset, &terms.partner],
+            Direction::From => [&terms.partner, &terms.asset],
+        };
+        NewPpa {
+            roles: roles.map(ToString::to_string),
+            price: terms.price.get(),
+            energy: terms.energy.get(),
+            delivery: terms.delivery.as_str().to_owned(),
+            total: terms.energy_total.map(ledger::Wh::get),
+            end: terms.valid_until.map_or(u64::MAX, |last| last.get() + 1),
+        }
+    }
+}
+
+impl Request {
+    /// `None` unless the action adds a PPA, or can still change one of these.
+    fn of(action: &Action, ppas: &[Ppa]) -> Option<Request> {
+        let find = |id: &ContractId| ppas.iter().find(|ppa| ppa.has_version(id.as_str()));
+        let (subject, kind) = match action {
+            Action::AddContract { terms, .. } => (terms.id.as_str(), Kind::Add(NewPpa::of(terms))),
+            Action::ReplaceContract { replacement } => {
+                let ppa = find(&replacement.contract)?;
+                // The ledger keeps a replacement that another has overtaken, but will never execute it.
+                if ppa.versions.last()?.id != replacement.contract.as_str() {
+                    return None;
+                }
+                let kind = Kind::Version {
+                    price: replacement.price.get(),
+                    energy: replacement.energy.get(),
+                };
+                (ppa.id(), kind)
+            }
+            Action::ChangeContract { contract, change }
+            | Action::ChangeContractFrom { contract, change, .. } => {
+                (find(contract)?.id(), Kind::Status(*change))
+            }
+            Action::ConfirmContract { contract, .. } => {
+                let open = find(contract).filter(|ppa| ppa.cancelled_from.is_none())?;
+                (open.id(), Kind::Status(Change::Confirm))
+            }
+            Action::SetMeritOrder { asset, contracts }
+            | Action::SetMeritOrderFrom { asset, contracts, .. } => {
+                contracts.iter().find_map(find)?;
+                (
+                    asset.as_str(),
+                    Kind::Order(contracts.iter().map(ToString::to_string).collect()),
+                )
+            }
+            _ => return None,
+        };
+
+        let from = match action {
+            Action::AddContract { terms, .. } => terms.valid_from,
+            Action::ReplaceContract { replacement } => replacement.valid_from,
+            Action::ChangeContractFrom { valid_from, .. } | Action::SetMeritOrderFrom { valid_from, .. } => {
+                Some(*valid_from)
+            }
+            _ => None,
+        };
+        Some(Request {
+            subject: subject.to_owned(),
+            from: from.map(Epoch::get),
+            kind,
+        })
+    }
+
+    /// Its first epoch if it were approved now. `notice` is that of its PPA.
+    pub(super) fn start(&self, next_epoch: u64, notice: u64) -> u64 {
+        match (self.from, &self.kind) {
+            (Some(from), _) => from,
+            (None, Kind::Status(Change::Cancel)) => next_epoch.saturating_add(notice),
+            (None, _) => next_epoch,
+        }
+    }
+
+    /// Whether the two can't both take effect as they were meant, in whichever order they are approved.
+    pub(super) fn conflicts_with(&self, other: &Request, next_epoch: u64, notice: u64) -> bool {
+        let own_start = self.start(next_epoch, notice);
+        let other_start = other.start(next_epoch, notice);
+        match (&self.kind, &other.kind) {
+            _ if self == other => false,
+            (Kind::Add(one), Kind::Add(two)) => {
+                let overlap = own_start.max(other_start) < one.end.min(two.end);
+                self.subject == other.subject || (one.roles == two.roles && overlap)
+            }
+            _ if self.subject != other.subject => false,
+            (Kind::Version { .. }, Kind::Version { .. })
+            | (Kind::Order(_), Kind::Order(_))
+            | (Kind::Status(Change::Cancel), Kind::Status(Change::Cancel)) => true,
+            (Kind::Version { .. }, Kind::Status(Change::Cancel)) => other_start <= own_start,
+            (Kind::Status(Change::Cancel), Kind::Version { .. }) => own_start <= other_start,
+            _ => false,
+        }
+    }
+
+    /// What follows "the request to".
+    pub(super) fn describe(&self, calendar: &Calendar) -> String {
+        let subject = quoted(&self.subject);
+        let what = match &self.kind {
+            Kind::Add(new) => format!("add {subject} with {} and {}", cents(new.price), kwh(new.energy)),
+            Kind::Version { price, energy } => {
+                format!("change {subject} to {} and {}", cents(*price), kwh(*energy))
+            }
+            Kind::Status(Change::Cancel) => format!("end {subject}"),
+            Kind::Status(change) => format!("{change} {subject}"),
+            Kind::Order(ids) => format!(
+                "give {subject} the order {}",
+                names(ids.iter().map(String::as_str))
+            ),
+        };
+        match self.from {
+            Some(from) => format!("{what} from {}", calendar.show(from)),
+            None => what,
+        }
+    }
+}
+
+/// A request that lacks signatures.
+pub(super) struct Waiting {
+    pub(super) request: Request,
+    pub(super) digest: Digest,
+    missing: Missing,
+    /// The epoch from which it applies even without them.
+    pub(super) deferred_until: Option<u64>,
+}
+
+impl Waiting {
+    /// What waits for whom, as it follows "the" or "your".
+    pub(super) fn describe(&self, calendar: &Calendar) -> String {
+        let what = self.request.describe(calendar);
+        let whom = missing_in_words(&json!(self.missing));
+        match self.deferred_until {
+            Some(epoch) => format!(
+                "request to {what} applies from {}, or sooner if {whom} approve it",
+                calendar.show(epoch)
+            ),
+            None => format!("request to {what} waits for {whom}"),
+        }
+    }
+}
+
+/// Of the actions that a query selects, those that add a PPA or change one of these.
+pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+    let mut found = Vec::new();
+    let mut next = Some(0);
+    while let Some(offset) = next {
+        let page = client.fetch(0, &query.clone().limit(1000).offset(offset)).await?;
+        next = page.next;
+
+        for mut item in page.actions {
+            let digest = item.digest.0;
+            // The list omits large actions, such as a long order. Only one key's are sure to be few enough to fetch.
+            if item.action.is_none() && query.key.is_some() {
+                let mut single = client.fetch(0, &Pending::new().digest(digest)).await?;
+                item.action = single.actions.pop().and_then(|whole| whole.action);
+            }
+
+            if let Some(encoded) = item.action
+                && let Some(request) = Request::of(&decode_action(&encoded, digest)?, ppas)
+            {
+                found.push(Waiting {
+                    request,
+                    digest,
+                    missing: item.missing,
+                    deferred_until: item.deferred_until,
+                });
+            }
+        }
+    }
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn request(subject: &str, from: u64, kind: Kind) -> Request {
+        Request {
+            subject: subject.to_owned(),
+            from: Some(from),
+            kind,
+        }
+    }
+
+    fn add(id: &str, from: u64, end: u64) -> Request {
+        let new = NewPpa {
+            roles: ["roof", "ann"].map(str::to_owned),
+            price: 1,
+            energy: 1,
+            delivery: "matched".to_owned(),
+            total: None,
+            end,
+        };
+        request(id, from, Kind::Add(new))
+    }
+
+    #[test]
+    fn requests_conflict_if_one_undoes_or_doubles_the_other() {
+        let price = |id, from, price| request(id, from, Kind::Version { price, energy: 1 });
+        let end = |from| request("sun", from, Kind::Status(Change::Cancel));
+        let order = |seller, id: &str| request(seller, 5, Kind::Order(vec![id.to_owned()]));
+        for (one, other, conflict) in [
+            (price("sun", 5, 2), price("sun", 5, 22), true),
+            (price("sun", 5, 2), price("sun", 9, 2), true),
+            (price("sun", 5, 2), price("wind", 5, 22), false),
+            (price("sun", 5, 2), end(5), true),
+            (price("sun", 5, 2), end(6), false),
+            (price("sun", 6, 2), Request { from: None, ..end(0) }, false),
+            (price("sun", 7, 2), Request { from: None, ..end(0) }, true),
+            (end(5), end(9), true),
+            (order("roof", "sun"), order("roof", "wind"), true),
+            (order("sun", "sun"), end(5), false),
+            (add("sun", 1, 5), add("sun", 5, 9), true),
+            (add("sun", 1, 6), add("wind", 5, 9), true),
+            (add("sun", 1, 5), add("wind", 5, 9), false),
+        ] {
+            assert_eq!(one.conflicts_with(&other, 3, 4), conflict, "{one:?} {other:?}");
+            assert_eq!(other.conflicts_with(&one, 3, 4), conflict, "{other:?} {one:?}");
+            assert!(!one.conflicts_with(&one, 3, 4));
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! `gridseal ppa` between parties with their own keys: requests that wait, and what others see of them.
+
+use serde_json::json;
+
+use super::invoices::run;
+use super::ppa::{book, printed, says};
+use crate::common::{Cluster, Plan};
+
+/// A weir sells to a mill and then to a forge, under PPAs that are named after the buyers.
+fn trading() -> Cluster {
+    let cluster = Plan::nodes(1).start();
+    for party in ["weir", "mill", "forge"] {
+        let (_, key, _) = run(&cluster, &format!("keys new {party}.key"));
+        cluster.ok(
+            1,
+            "access.grant",
+            &json!({"key": key.trim(), "role": "operator", "scope": format!("{party}/")}),
+        );
+        cluster.ok(1, "asset.upsert", &json!({"assetId": format!("{party}/site")}));
+    }
+    for buyer in ["mill", "forge"] {
+        let add = format!(
+            "ppa add {buyer} --seller weir/site --buyer {buyer}/site --energy 5kWh --price 20ct --notice 96"
+        );
+        let offer = weir(&cluster, &add, 0, "Proposed");
+        assert!(!offer.contains("at once"), "{offer}");
+        says(&cluster, &approval(&offer, buyer), 0, "and in effect");
+    }
+    cluster
+}
+
+#[track_caller]
+fn weir(cluster: &Cluster, line: &str, code: i32, expected: &str) -> String {
+    says(cluster, &format!("{line} --key weir.key"), code, expected)
+}
+
+fn approval(message: &str, party: &str) -> String {
+    printed(message, "approve").replace("FILE", &format!("{party}.key"))
+}
+
+#[test]
+fn a_corrected_request_can_no_longer_be_approved() {
+    let cluster = &trading();
+    let price = |ct: u32| format!("ppa change mill --price {ct}ct --from 2090-01-01");
+    let own_use = |ct: u32| {
+        format!(
+            "ppa add own --seller weir/site --buyer weir/shed --energy 1kWh --price {ct}ct --from 2020-01-01"
+        )
+    };
+    let order = |from: &str| format!("ppa order weir/site forge --from {from}");
+    let end = |from: &str| format!("ppa end forge --from {from}");
+    for (wrong, right) in [
+        (price(2), price(20)),
+        (price(2), price(22)),
+        (own_use(2), own_use(22)),
+        (order("2020-01-01"), order("2090-01-01")),
+        (end("2020-01-01"), end("2091-01-01")),
+    ] {
+        let mistake = approval(&weir(cluster, &wrong, 0, "not in effect yet"), "mill");
+        assert_eq!(
+            approval(&weir(cluster, &wrong, 0, "not in effect yet"), "mill"),
+            mistake
+        );
+        assert_eq!(
+            approval(&weir(cluster, &right, 1, "access.withdraw"), "mill"),
+            mistake
+        );
+
+        weir(cluster, &format!("{right} --force"), 0, "is withdrawn");
+        says(cluster, &mistake, 1, "was withdrawn");
+    }
+
+    // The second of two price steps follows the approval of the first, and survives its repetition.
+    let step = "ppa change mill --price 23ct --from 2091-01-01";
+    let first = weir(cluster, step, 1, "change mill to 22 ct");
+    says(cluster, &approval(&first, "mill"), 0, "and in effect");
+    let second = weir(cluster, step, 0, "not in effect yet");
+    weir(
+        cluster,
+        &price(22),
+        0,
+        "Your earlier request to change mill to 23 ct",
+    );
+    let waits = "to 23 ct and 5 kWh from 2091-01-01 00:00 UTC waits for the operators of `mill/site`";
+    assert_eq!(weir(cluster, "ppa list", 0, waits).matches(waits).count(), 1);
+    says(cluster, &approval(&second, "mill"), 0, "and in effect");
+
+    let history = cluster.ok(1, "contract.history", &json!({"contractId": "mill"}));
+    let versions = history[0]["versions"].as_array().expect("versions");
+    let prices: Vec<_> = versions.iter().map(|version| version["price"].clone()).collect();
+    assert_eq!(prices, [200_000, 220_000, 230_000]);
+}
+
+#[test]
+fn a_waiting_request_says_who_sees_it_and_what_it_will_do() {
+    let cluster = &trading();
+    let change = "ppa change mill --energy 4kWh";
+    let said = weir(cluster, change, 0, "its price of 20 ct");
+    says(cluster, "pending --key forge.key", 0, "0.20");
+
+    says(cluster, printed(&said, "call"), 0, "index");
+    let date = said
+        .split(' ')
+        .skip_while(|word| *word != "--from")
+        .nth(1)
+        .expect("a date");
+    let said = weir(
+        cluster,
+        &format!("{change} --from {date}"),
+        0,
+        "not in effect yet",
+    );
+    says(cluster, "pending --key forge.key", 0, "Nothing waits");
+    says(cluster, &approval(&said, "mill"), 0, "and in effect");
+
+    weir(
+        cluster,
+        "ppa change forge --price 1ct --from 202702",
+        0,
+        "years from today",
+    );
+    // A value of EAF's lesson is close to epoch 2028, and must not silence the note.
+    book(cluster, "production1", 1338, -500);
+    let replace = "call contract.replace contractId=forge newId=next price=22ct energy=5kWh valid_from=";
+    weir(cluster, &format!("{replace}2028"), 0, "note: `valid_from` 2028");
+    assert!(!weir(cluster, &format!("{replace}2090-01-01"), 0, "pending").contains("note:"));
+
+    let spare = "ppa add spare --seller weir/shed --buyer mill/site --energy 1kWh --price 2ct";
+    weir(cluster, spare, 0, "either side can end it at once");
+    weir(cluster, &spare.replace("2ct", "22ct"), 1, "can still be approved");
+    weir(
+        cluster,
+        "ppa list",
+        0,
+        "The proposal spare waits for the operator of mill/site.",
+    );
+}
