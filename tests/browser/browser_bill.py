@@ -1,4 +1,5 @@
 """Downloads a bill in a headless Chromium before and after its last epoch is sealed: only the first is called not final.
+Then a seller without values gets the warning that the command prints.
 
 usage: browser_bill.py URL
 The node is a development cluster's, and seals nothing by itself.
@@ -8,7 +9,7 @@ import shutil
 import sys
 from urllib.parse import quote
 
-from browser_live import FLAGS, NOON, book_and_seal, call
+from browser_live import FLAGS, NOON, ZONE, book_and_seal, call
 from playwright.sync_api import Page, expect, sync_playwright
 
 # An id that looks like the notice must not set it off.
@@ -26,12 +27,25 @@ def downloads(page: Page, is_final: bool) -> None:
         assert ("0.750" in download.value.path().read_text()) == is_final
 
 
+def diagnosis(page: Page, url: str) -> None:
+    offer = page.get_by_role("region", name="Bill")
+    expect(offer.get_by_role("listitem")).to_have_count(0)
+    terms = {"direction": "to", "delivery": "matched", "energy": 900, "valid_from": NOON + 1}
+    call(url, "contract/add", contractId="brook", assetId="<b>weir", partnerId=METER, **terms)
+    [found] = call(url, "balancing/diagnosis", assetId=METER, zone=ZONE, to=NOON + 1, **{"from": NOON})
+    missing, dates = (cause["message"] for cause in found["causes"])
+    assert "<b>weir" in missing, missing
+
+    offer.get_by_role("button", name="html").click()
+    expect(offer.get_by_role("listitem")).to_have_text([f"Warning: {missing}", f"Note: {dates}"])
+
+
 def main(url: str) -> None:
     book_and_seal(url, METER, NOON)
     call(url, "balancing/addSettlement", meterId=METER, epoch=NOON + 1, consumption=250, label="used")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=FLAGS)
-        page = browser.new_page(locale="en-GB")
+        page = browser.new_page(locale="en-GB", timezone_id=ZONE)
         page.set_default_timeout(60_000)
         expect.set_options(timeout=60_000)
         page.goto(f"{url}/#/asset/{quote(METER)}/{NOON}")
@@ -39,6 +53,7 @@ def main(url: str) -> None:
         call(url, "balancing/sealEpoch", epoch=NOON + 1, brief=True)
         page.reload()
         downloads(page, is_final=True)
+        diagnosis(page, url)
         browser.close()
 
 

@@ -57,7 +57,11 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
                 code == 0 && out.contains("bought") && !out.contains("estimat"),
                 "{out}{error}"
             );
-            assert_eq!(error.contains("farm in 2 epoch(s)"), is_told, "{buyer}: {error}");
+            assert_eq!(
+                error.contains("estimated meter values of `farm` in 2 epoch(s)"),
+                is_told,
+                "{buyer}: {error}"
+            );
         }
         let response = cluster.ok(
             1,

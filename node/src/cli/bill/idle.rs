@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use protocol::request::contract;
 use protocol::response::books::contract::ContractFields;
+use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use server::bill::{Bill, Proof};
 use server::client::Client;
@@ -16,15 +17,29 @@ const PAGE: usize = 10_000;
 /// The bill is complete without this warning, so it doesn't wait long for it.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// `None` if every active contract delivered, or if no node lists the contracts in time.
-pub(super) async fn warning(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
+/// `None` if every active contract delivered or has a diagnosis that explains it, or if no node lists the contracts in time.
+pub(super) async fn warning(
+    client: &Client,
+    proof: &Proof,
+    bill: &Bill,
+    diagnoses: Option<&[Diagnosis]>,
+) -> Option<String> {
     // The delivery may still come, and the user is told what the bill waits for.
     if bill.why_not_final().is_some() {
         return None;
     }
-    let idle = tokio::time::timeout(PATIENCE, idle_contracts(client, proof))
+    let mut idle = tokio::time::timeout(PATIENCE, idle_contracts(client, proof))
         .await
         .ok()??;
+    if let Some(diagnoses) = diagnoses {
+        // A void PPA isn't listed. A PPA's dates don't explain why it delivered nothing between them.
+        let unexplained = diagnoses
+            .iter()
+            .filter(|diagnosis| diagnosis.causes.iter().all(|cause| cause.code == Cause::DATES));
+        let unexplained = BTreeSet::from_iter(unexplained.map(|diagnosis| &diagnosis.contract_id));
+        idle.retain(|id, _| unexplained.contains(id));
+    }
+
     let mut named: Vec<String> = idle.values().take(NAMED).map(describe).collect();
     if idle.len() > NAMED {
         named.push(format!("{} more", idle.len() - NAMED));

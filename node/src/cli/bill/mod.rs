@@ -1,7 +1,8 @@
 //! `gridseal bill`: fetches the proof of an asset's bill, computes the bill from it, and prints or saves it.
 
 mod advice;
-mod estimates;
+mod diagnosis;
+mod files;
 mod idle;
 
 use std::path::{Path, PathBuf};
@@ -12,9 +13,8 @@ use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
-use self::estimates::Fetched;
 use super::support::client;
-use super::support::period::PeriodOptions;
+use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::{Failure, text, verify};
 use server::base::output;
 use server::bill::{Bill, Format, Proof, Since, Unconfirmed};
@@ -53,7 +53,7 @@ pub(super) struct Command {
     /// Also write NAME.invoice.html, NAME.proof.json, NAME.txt, NAME.csv and NAME.html.
     #[arg(long, value_name = "NAME")]
     out: Option<PathBuf>,
-    /// Replace those files if they exist with other contents.
+    /// Replace the files of an earlier bill. A CSV or text file that isn't a bill is never replaced.
     #[arg(long, requires = "out")]
     force: bool,
     /// What to print.
@@ -72,42 +72,45 @@ impl Command {
         self.period.resolve_last(&self.connection, PATIENCE).await?;
         let earlier = self.since.as_deref().map(read_earlier).transpose()?;
         let client = self.connection.connect(PATIENCE).await?;
-        let (
-            Fetched {
-                proof,
-                estimated_partners,
-            },
-            bill,
-        ) = self.await_bill(&client, earlier.as_ref()).await?;
+        let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;
+        warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
         if has_future_epochs(&proof) {
             text::note("warning: the period hasn't ended, so the bill covers only a part of it");
         }
         if let Some(name) = &self.out {
-            save(name, &proof, &bill, self.force)?;
+            files::save(name, &proof, &bill, self.force)?;
         }
+
+        let diagnoses = diagnosis::fetch(&client, &proof).await;
         let warnings = [
             bill.why_no_amount().map(str::to_owned),
             proof.meter_gaps(),
-            estimates::warning(&estimated_partners),
-            idle::warning(&client, &proof, &bill).await,
+            idle::warning(&client, &proof, &bill, diagnoses.as_deref().ok()).await,
             earlier.and_then(|earlier| proof.unfollowed_corrections(&earlier)),
         ];
         for warning in warnings.into_iter().flatten() {
             text::note(&format!("warning: {warning}"));
         }
+        match diagnoses {
+            Ok(diagnoses) => diagnosis::lines(&diagnoses, &proof)
+                .iter()
+                .for_each(|line| text::note(line)),
+            Err(unavailable) => text::note(&unavailable.line()),
+        }
+
         output::print_text(bill.render(self.format))
             .map_err(|error| Failure::Broken(format!("standard output: {error}")))
     }
 
     /// Fetches the bill until it is final and confirmed, or until the options say to stop waiting.
-    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
+    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
         let (mut unchecked, mut has_waited) = (u64::MAX, false);
         loop {
             let started = Instant::now();
-            let (fetched, bill) = self.fetch_bill(client, earlier).await?;
+            let (proof, bill) = self.fetch_bill(client, earlier).await?;
             if bill.is_final() && bill.why_unconfirmed().is_none() {
-                return Ok((fetched, bill));
+                return Ok((proof, bill));
             }
             let has_time = Instant::now() < deadline;
             if let Some(fewer) = bill
@@ -134,16 +137,13 @@ impl Command {
                 if bill.why_unconfirmed() != Some(Unconfirmed::Earlier) {
                     text::note("Add --wait to wait for a bill that is final and confirmed.");
                 }
-                return Ok((fetched, bill));
+                return Ok((proof, bill));
             }
         }
     }
 
-    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
-        let Fetched {
-            mut proof,
-            estimated_partners,
-        } = fetch(client, self.period.bill_request(&self.asset)).await?;
+    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
+        let mut proof = fetch(client, self.period.bill_request(&self.asset)).await?;
         self.check_is_asked_for(&proof)?;
         if let Some(earlier) = earlier {
             let mut baseline = earlier.baseline(&proof.period).clone();
@@ -151,13 +151,7 @@ impl Command {
             proof.since = Some(Box::new(since(client, &proof, baseline).await?));
         }
         let bill = Bill::of(&proof).map_err(|why| Failure::Refused(format!("the bill is invalid: {why}")))?;
-        Ok((
-            Fetched {
-                proof,
-                estimated_partners,
-            },
-            bill,
-        ))
+        Ok((proof, bill))
     }
 
     fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
@@ -186,8 +180,9 @@ fn read_earlier(file: &Path) -> Result<Proof, Failure> {
     Ok(proof)
 }
 
-async fn fetch(client: &Client, request: balancing::Bill) -> Result<Fetched, Failure> {
-    let request = ApiRequest::of(&request);
+async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failure> {
+    // The bill is computed here, and the diagnosis covers the estimates, so the node is spared both.
+    let request = ApiRequest::of(&request.format("proof"));
     let response = client.call(0, &request).await?;
     if let (422, Some(refusal)) = (response.status, response.refusal()) {
         return Err(Failure::Usage(refusal.message));
@@ -213,7 +208,7 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
             .from(old.first)
             .to(old.last)
             .zone(&old.zone);
-        Some(fetch(client, request).await?.proof)
+        Some(fetch(client, request).await?)
     } else {
         return Err(Failure::Usage(format!(
             "--since: that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap",
@@ -221,66 +216,4 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
         )));
     };
     Ok(Since { earlier, current })
-}
-
-/// Writes all files under temporary names first. An earlier bill can't be made again, so none is replaced by accident.
-fn save(name: &Path, proof: &Proof, bill: &Bill, force: bool) -> Result<(), Failure> {
-    let path = |ending: &str| {
-        let mut path = name.as_os_str().to_owned();
-        path.push(ending);
-        PathBuf::from(path)
-    };
-    let files = [
-        (".proof.json", proof.to_json() + "\n"),
-        (".invoice.html", bill.render(Format::Invoice)),
-        (".txt", bill.render(Format::Text)),
-        (".csv", bill.render(Format::Csv)),
-        (".html", bill.render(Format::Html)),
-    ];
-    let failed = |ending: &str, why: &dyn std::fmt::Display| {
-        Failure::Usage(format!("{}: {why}", path(ending).display()))
-    };
-    // Two proofs of the same bill may have signatures of different voters, whom their invoices name; they count as equal.
-    let read = |ending: &str| std::fs::read_to_string(path(ending)).ok();
-    let equivalents = read(".proof.json").and_then(|text| {
-        let old = Bill::of(&Proof::parse(&text).ok()?)
-            .ok()
-            .filter(|old| old == bill)?;
-        Some([text, old.render(Format::Invoice)])
-    });
-    for (ending, content) in &files {
-        let is_same = || {
-            read(ending).is_some_and(|old| {
-                equivalents
-                    .iter()
-                    .flatten()
-                    .chain([content])
-                    .any(|same| *same == old)
-            })
-        };
-        if path(ending).is_dir() || (!force && path(ending).exists() && !is_same()) {
-            return Err(failed(
-                ending,
-                &"it exists with other contents; choose another --out, or add --force",
-            ));
-        }
-    }
-    let partial = |ending: &str| path(&format!("{ending}.partial"));
-    let write = |(ending, content): &(&str, String)| {
-        std::fs::write(partial(ending), content).map_err(|why| failed(ending, &why))
-    };
-    if let Err(failure) = files.iter().try_for_each(write) {
-        files
-            .iter()
-            .for_each(|(ending, _)| drop(std::fs::remove_file(partial(ending))));
-        return Err(failure);
-    }
-    for (ending, _) in &files {
-        std::fs::rename(partial(ending), path(ending)).map_err(|why| failed(ending, &why))?;
-    }
-    text::note(&format!(
-        "Wrote {0}.invoice.html, {0}.proof.json, {0}.txt, {0}.csv and {0}.html",
-        name.display()
-    ));
-    Ok(())
 }

@@ -7,8 +7,13 @@ use protocol::request::balancing::Bill;
 
 use super::client::Connection;
 use super::epoch_clock::{EpochClock, LAST};
-use crate::cli::Failure;
+use super::sealing::EpochList;
+use crate::cli::{Failure, text};
 use server::bill::Period;
+use server::client::Client;
+
+/// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before it.
+const YEAR_2000_MS: u64 = 946_684_800_000;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -60,5 +65,25 @@ impl PeriodOptions {
         let mut request = Bill::new(asset).zone(&self.zone);
         (request.month, request.from, request.to) = (self.month.clone(), self.from.clone(), self.to.clone());
         request
+    }
+}
+
+/// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
+pub(in crate::cli) async fn warn_of_epoch_numbers(client: &Client, period: &Period, epoch_ms: u64) {
+    let first = period.first.get();
+    if first.saturating_mul(epoch_ms) >= YEAR_2000_MS {
+        return;
+    }
+
+    // If the read fails, it isn't known whether there are values.
+    if let Ok(list) = EpochList::read(client, &Vec::from_iter(period.range())).await
+        && list.used.is_empty()
+        && let Ok(clock) = period.clock(epoch_ms)
+    {
+        text::note(&format!(
+            "warning: this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write \
+             a day as 2026-11-01, or use --month 2026-11",
+            clock.show(first)
+        ));
     }
 }

@@ -5,7 +5,7 @@ use crate::base::units::{Epoch, Wh};
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::AssetId;
-use crate::model::contract::{Delivery, Status};
+use crate::model::contract::{ContractId, Delivery, Status};
 use crate::model::merit_order::Reason;
 use crate::state::archive::ArchivedEpoch;
 use crate::state::journal::Book;
@@ -146,6 +146,21 @@ impl DryRun {
             }
         }
         Ok(outstanding)
+    }
+
+    /// Whether sealing again would make a PPA deliver more, although the epoch has no new values. Unlike [`DryRun::run`], this counts
+    /// energy that other epochs have returned to a lifetime cap.
+    #[doc(hidden)]
+    pub fn delivers_more(self, ppa: &ContractId) -> Result<bool, Refusal> {
+        let DryRun { mut copy, epoch, .. } = self;
+        if copy.has_unsealed(epoch) {
+            return Ok(false);
+        }
+
+        let before = copy.contract_booked(ppa, epoch);
+        let mut work = ApplyContext::new(copy.applied.unwrap_or(0) + 1, copy.now);
+        copy.seal_epoch(&mut work, epoch, None)?;
+        Ok(copy.contract_booked(ppa, epoch) > before)
     }
 
     /// A copy of a sealed epoch that ignores two differences which don't justify a correction; `None` if neither applies.

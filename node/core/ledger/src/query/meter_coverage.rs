@@ -1,7 +1,7 @@
 //! Finds the meter values that a market's members lack in an epoch.
 
 use crate::base::radix_map::RadixMap;
-use crate::base::units::Epoch;
+use crate::base::units::{EPOCHS, Epoch};
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::model::statement::MeterSide;
 use crate::state::archive::Row;
@@ -80,6 +80,14 @@ impl Ledger {
             });
             self.meter_coverage(asset, epoch, has_value)
         })
+    }
+
+    /// Whether the asset is known to have had a meter value of its own. Only rules 5 keep track of that.
+    #[doc(hidden)]
+    pub fn has_reported(&self, asset: &AssetId) -> bool {
+        let last = Epoch::new(EPOCHS - 1).unwrap_or_default();
+        let handle = self.assets.handle(asset.as_str());
+        handle.is_some_and(|handle| self.first_values.has_reported_by(handle, last))
     }
 
     /// Whether nothing has been booked to an asset in an epoch yet, while an asset below it awaits its seal.

@@ -4,7 +4,7 @@ use super::common::{
     ASSET, BEFORE, EPOCH, LIMIT, LIMIT_DEFAULT_100, LIMIT_DEFAULT_1000, MONTH, NEW_OR_KNOWN_METER, OFFSET,
     TERMS_EPOCH,
 };
-use crate::response::books::{asset, balance, bill, epoch, proof, seal, statement, write};
+use crate::response::books::{asset, balance, bill, diagnosis, epoch, proof, seal, statement, write};
 
 shared! {
     METERED_EPOCH = ("epoch", EPOCH in Epoch, "the market time unit it was measured in");
@@ -81,6 +81,21 @@ request! {
         format: String = ("format", BILL_FORMAT,
             "`json` (the default) has the bill and its proof, `proof` only the proof; `invoice` is the page to send, and \
              `invoice_with_proof` has the texts of both files as `invoice` and `proof`; the others are the bill in that media type"),
+    }
+}
+
+request! {
+    /// Why an asset's PPAs may have delivered another amount than expected in the period of a bill: missing or estimated values of
+    /// others, their dates, or their caps. It lists the PPAs that are active in the period or have such a cause, oldest first.
+    Diagnosis = "balancing.diagnosis" [ReadSealed] -> Vec<diagnosis::Diagnosis>;
+    required {
+        asset_id: String = ASSET,
+    }
+    optional {
+        month: String = MONTH,
+        from: String = ("from", PERIOD_EDGE in Epoch, "the first day or epoch, or the time at which the period begins"),
+        to: String = ("to", PERIOD_EDGE in Epoch, "the last day or epoch, or the time at which the period ends"),
+        zone: String = ("zone", STRING, "an IANA time zone; UTC if not given"),
     }
 }
 

@@ -9,35 +9,27 @@ use ledger::state::archive::Row;
 use ledger::{AssetId, Epoch, Label, Ledger, Statement};
 use raft::AttachmentError;
 
-use super::journals::GroupFiles;
-use super::source::Source;
+use super::pass::EpochData;
 use super::{Archive, format};
 
 /// Assets, each with the epochs that are asked about, or that are found.
 pub(crate) type AssetEpochs = BTreeMap<AssetId, BTreeSet<Epoch>>;
 
 impl Archive {
-    /// Those of the assets' epochs in which they rest on estimates. Like a bill, it reads archived epochs without loading them.
+    /// Those of the assets' epochs in which they rest on estimates.
     pub(crate) async fn estimated(&self, asked: &AssetEpochs) -> Result<AssetEpochs, AttachmentError> {
-        let (mut found, mut group) = (AssetEpochs::new(), GroupFiles::new());
-        for epoch in asked.values().flatten().copied().collect::<BTreeSet<_>>() {
-            let archived = {
-                let ledger = self.view.read();
-                let tables = Source::all(&ledger, epoch);
-                if tables.is_none() {
-                    add(asked, epoch, &|asset| resident(&ledger, asset, epoch), &mut found);
+        let epochs: BTreeSet<Epoch> = asked.values().flatten().copied().collect();
+        let mut found = AssetEpochs::new();
+        self.pass(Vec::from_iter(epochs), &mut |epoch, data| {
+            match data {
+                EpochData::Resident(ledger) => {
+                    add(asked, epoch, &|asset| resident(ledger, asset, epoch), &mut found)
                 }
-                tables.map(|tables| (self.hold(&tables), tables))
-            };
-            if let Some((_held, tables)) = archived {
-                let contents = self.read_grouped(&tables, &mut group).await?;
-                let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
-                raft::block_in_place_if(is_large, || {
-                    self.add_archived(asked, epoch, &contents, &mut found)
-                })?;
+                EpochData::Archived(tables) => self.add_archived(asked, epoch, tables, &mut found)?,
             }
-            tokio::task::yield_now().await;
-        }
+            Ok(())
+        })
+        .await?;
         Ok(found)
     }
 

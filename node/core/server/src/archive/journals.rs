@@ -21,7 +21,7 @@ use super::{Archive, format};
 use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
 
 /// The maximum number of bytes of archived epochs that one bill may read.
-const MOST_BYTES: u64 = 2 << 30;
+pub(super) const MOST_BYTES: u64 = 2 << 30;
 
 /// A group's file up to this size is read at once, and a larger one slice by slice.
 const WHOLE_FILE_BYTES: u64 = 32 << 20;

@@ -22,6 +22,8 @@ mod group;
 mod history;
 mod journals;
 mod metered;
+pub(crate) mod observations;
+mod pass;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};

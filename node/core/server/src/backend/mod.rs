@@ -28,6 +28,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
 use crate::archive::estimates::{self, AssetEpochs};
+use crate::archive::observations::Observations;
 use crate::audit::kept_log::Part;
 use crate::base::config::{Sealing, Timing};
 use crate::bill::{Draft, Period, Proof, Query, TooLarge};
@@ -110,6 +111,13 @@ pub trait Backend: Send + Sync + 'static {
     fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
         let found = estimates::of_resident(&self.ledger().read(), asked);
         Box::pin(std::future::ready(Ok(found)))
+    }
+
+    /// Reads the epochs for the diagnosis of a bill.
+    #[doc(hidden)]
+    fn observe<'a>(&'a self, observations: &'a mut Observations) -> BoxFuture<'a, Result<(), RequestError>> {
+        observations.add_all_resident(&self.ledger().read());
+        Box::pin(std::future::ready(Ok(())))
     }
 
     /// The meters' own statements in an archived epoch, in booking order. `None` if they are to be read from the ledger instead.

@@ -17,6 +17,7 @@ use super::read_barrier::CatchUp;
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
 use crate::archive::estimates::AssetEpochs;
+use crate::archive::observations::Observations;
 use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
 use crate::bill::{Period, Proof, TooLarge};
@@ -130,6 +131,10 @@ impl Backend for Gateway {
     fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
         let damaged = |why: AttachmentError| RequestError::Damaged { why: why.to_string() };
         Box::pin(async move { self.inner.archive.estimated(asked).await.map_err(damaged) })
+    }
+
+    fn observe<'a>(&'a self, observations: &'a mut Observations) -> BoxFuture<'a, Result<(), RequestError>> {
+        Box::pin(self.observe_epochs(observations))
     }
 
     fn archived_values<'a>(

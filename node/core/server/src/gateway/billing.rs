@@ -14,12 +14,13 @@ use ledger::log::voters::Voters;
 use ledger::query::trust::Trust;
 use ledger::{AssetId, Epoch, NodeId, Signature};
 use raft::AttachmentError;
-use tokio::sync::oneshot;
+use tokio::sync::{SemaphorePermit, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Gateway;
 use super::peer_protocol::{self, Request, Response};
+use crate::archive::observations::Observations;
 use crate::backend::{Backend as _, RequestError};
 use crate::bill::{Caveats, Period, Proof, Query, Reason, Signed, TooLarge, confirmation_bytes};
 
@@ -42,13 +43,7 @@ impl Gateway {
         asset: AssetId,
         period: Period,
     ) -> Result<Result<Proof, TooLarge>, RequestError> {
-        // Limit concurrent bills: even a short period may read large archive files, which the requests' memory budget doesn't count.
-        let busy = RequestError::Busy {
-            retry_after: Duration::from_secs(1),
-        };
-        let _turn = timeout(QUEUE, self.inner.peers.billing.acquire())
-            .await
-            .map_err(|_| busy)?;
+        let _turn = self.billing_turn().await?;
         let (mut caveats, unchecked, query, voters) = {
             let ledger = self.inner.view.read();
             let (mut caveats, unchecked) = Caveats::begin(&ledger, &asset, &period);
@@ -100,6 +95,21 @@ impl Gateway {
             proof.confirmations.extend(answers.into_iter().filter_map(valid));
         }
         Ok(Ok(proof))
+    }
+
+    pub(super) async fn observe_epochs(&self, observations: &mut Observations) -> Result<(), RequestError> {
+        let _turn = self.billing_turn().await?;
+        self.inner.archive.observe(observations).await.map_err(damaged)
+    }
+
+    /// Limits concurrent bills: even a short period may read large archive files, which the requests' memory budget doesn't count.
+    async fn billing_turn(&self) -> Result<SemaphorePermit<'_>, RequestError> {
+        match timeout(QUEUE, self.inner.peers.billing.acquire()).await {
+            Ok(Ok(turn)) => Ok(turn),
+            _ => Err(RequestError::Busy {
+                retry_after: Duration::from_secs(1),
+            }),
+        }
     }
 
     /// Adds what dry runs of these epochs find.

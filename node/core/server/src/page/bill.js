@@ -13,7 +13,7 @@ const DOWNLOADS = {
   json: { label: 'Data (JSON)', format: 'json', notFinal: /[{,]"final":false/, unconfirmed: /[{,]"(?:confirmed":false|unlinkedBlock":)/ },
 }
 
-/** The last download: its asset and month as `key`, its status message, and the proof of an invoice. It outlasts redraws. */
+/** The last download: its asset and month as `key`, its status message, its diagnosis, and the proof of an invoice. It outlasts redraws. */
 let last = {}
 
 function warning({ notFinal, unconfirmed }, text) {
@@ -32,6 +32,23 @@ async function download(assetId, period, ending) {
   // Browsers block a second file from the same click, so the proof gets a button.
   const saveProof = () => save(new Blob([proof], { type: 'application/json' }), `${stem}.proof.json`)
   return { text: `Downloaded ${stem}.${ending}.${warned}`, style: warned ? 'bad' : 'soft', ...proof && { saveProof } }
+}
+
+/** Why the bill's PPAs may have delivered another amount than expected, warnings first. */
+async function diagnose(assetId, period) {
+  try {
+    const response = await readFile('balancing.diagnosis', { assetId, ...period, zone: ZONE })
+    const causes = JSON.parse(await response.text()).flatMap(diagnosis => diagnosis.causes)
+    return causes.sort((one, other) => other.warning - one.warning)
+  } catch (error) {
+    // A proxy may pass the request to a node of an older release.
+    if (error.code === 'unknown_action') return []
+    return [{ warning: true, message: `the PPAs weren’t checked for missing or estimated values of their partners. ${error.message}` }]
+  }
+}
+
+function causeItems(causes = []) {
+  return causes.map(cause => h('li', { class: cause.warning ? 'bad' : 'soft' }, `${cause.warning ? 'Warning' : 'Note'}: ${cause.message}`))
 }
 
 /** The most epochs that a bill covers. */
@@ -60,18 +77,25 @@ export function billOffer(assetId, epoch, ms) {
     if (line?.dataset.bill !== key) return
     Object.assign(line, { textContent: last.text, className: last.style })
     document.getElementById('bill-proof').hidden = !last.saveProof
+    document.getElementById('bill-diagnosis').replaceChildren(...causeItems(last.causes))
   }
   const button = ([ending, { label }]) => h('button', {
     id: `bill-${ending}`,
     onclick: async () => {
-      report({ text: 'Preparing the bill …', style: 'soft' })
-      report(await download(assetId, period, ending).catch(error => ({ text: error.message, style: 'bad' })))
+      report({ text: 'Preparing the bill …', style: 'soft', causes: [] })
+      try {
+        report(await download(assetId, period, ending))
+        report({ causes: await diagnose(assetId, period) })
+      } catch (error) {
+        report({ text: error.message, style: 'bad' })
+      }
     },
   }, label)
-  const { text, style, saveProof } = state()
+  const { text, style, saveProof, causes } = state()
   return section('Bill',
     h('p', {}, `What it bought and sold ${when} (${ZONE}). Send the invoice together with its proof.`),
     h('div', { class: 'steps' }, Object.entries(DOWNLOADS).map(button),
       h('button', { id: 'bill-proof', class: 'main', hidden: !saveProof, onclick: () => state().saveProof() }, 'Proof of this invoice')),
-    h('p', { id: 'bill-status', role: 'status', class: style, 'data-bill': key }, text))
+    h('p', { id: 'bill-status', role: 'status', class: style, 'data-bill': key }, text),
+    h('ul', { id: 'bill-diagnosis', 'aria-live': 'polite' }, causeItems(causes)))
 }

@@ -11,6 +11,7 @@ pub mod balance;
 pub mod bill;
 pub mod community;
 pub mod contract;
+pub mod diagnosis;
 pub mod epoch;
 mod fields;
 pub mod market;

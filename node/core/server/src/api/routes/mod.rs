@@ -41,6 +41,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         balancing::balance::ROUTES,
         balancing::proof::ROUTES,
         balancing::bill::ROUTES,
+        balancing::diagnosis::ROUTES,
         balancing::upstream::ROUTES,
         balancing::epoch::ROUTES,
         market::terms::ROUTES,

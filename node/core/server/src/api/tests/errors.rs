@@ -71,7 +71,7 @@ pub(super) fn good(action: &str) -> Value {
         | "balancing.statements"
         | "balancing.peers"
         | "balancing.getUpstream" => json!({ "assetId": "a" }),
-        "balancing.bill" => json!({ "assetId": "a", "from": 1, "to": 1 }),
+        "balancing.bill" | "balancing.diagnosis" => json!({ "assetId": "a", "from": 1, "to": 1 }),
         "market.open" => super::market::terms("m"),
         "market.list" => json!({}),
         "market.close" | "market.get" | "market.members" | "market.clearings" => json!({ "marketId": "m" }),
@@ -145,7 +145,9 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
                     bad.extend([json!("x"), json!(1.5), json!(-1), json!(""), json!("2026-13-01")]);
                 }
                 // A day, a time or an epoch.
-                None if route.name == "balancing.bill" => bad.extend([json!("x"), json!(1.5), json!(-1)]),
+                None if matches!(route.name, "balancing.bill" | "balancing.diagnosis") => {
+                    bad.extend([json!("x"), json!(1.5), json!(-1)])
+                }
                 Some("integer") => bad.extend([json!("x"), json!(1.5), json!(-1), json!("")]),
                 Some("number") => bad.extend([json!("x"), json!("NaN"), json!(1e300), json!("1e999")]),
                 Some("array") => bad.extend([json!("x"), json!([7.5])]),

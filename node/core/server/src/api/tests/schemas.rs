@@ -189,6 +189,10 @@ fn gate_every_response_matches_its_schema() {
             "balancing.bill",
             json!({ "assetId": "seller1", "from": 1336, "to": 1337 }),
         ),
+        (
+            "balancing.diagnosis",
+            json!({ "assetId": "seller1", "from": 1336, "to": 1337 }),
+        ),
         ("cluster.unlinked", json!({})),
         ("balancing.decodeSeal", json!({ "seal": seal["seal"] })),
         ("contract.confirm", json!({ "contractId": "ppa1" })),

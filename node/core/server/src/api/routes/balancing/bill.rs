@@ -1,8 +1,9 @@
 //! `balancing.bill`: an asset's bill for a period, with its proof.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
-use ledger::{ROOT, Refusal};
+use ledger::{AssetId, ROOT, Refusal};
 use protocol::request;
 use protocol::response::books::bill::BillWithProof;
 
@@ -78,7 +79,8 @@ async fn check_withheld(request: &ApiRequest, proof: &Proof) -> Result<(), ApiEr
     Ok(())
 }
 
-async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+/// The parameters that a bill and its diagnosis share.
+pub(super) fn asset_and_period(request: &ApiRequest) -> Result<(AssetId, Period), ApiError> {
     let params = &request.params;
     let asset = params.required("assetId", parse::asset)?;
     let (month, zone) = (
@@ -86,7 +88,6 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         params.optional("zone", parse::text)?,
     );
     let (from, to) = (params.optional("from", edge)?, params.optional("to", edge)?);
-    let format = params.optional("format", parse::word(FORMATS, |word| word))?;
     let (range, epoch_ms) = (
         (from.as_deref(), to.as_deref()),
         request.limits.epoch_ms.unsigned_abs(),
@@ -101,11 +102,25 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     if asset == *ROOT {
         return Err(Refusal::RootNotSealable {}.into());
     }
-    let head = {
-        let ledger = request.ledger();
-        require_asset(&ledger, &asset)?;
-        ledger.head().map(|block| block.header.index)
+    require_asset(&request.ledger(), &asset)?;
+    Ok((asset, period))
+}
+
+/// Blames the parameter that makes the period too long.
+pub(super) fn period_too_large(request: &ApiRequest, expected: impl Display) -> ApiError {
+    let field = match request.params.optional("month", parse::text) {
+        Ok(Some(_)) => "month",
+        _ => "to",
     };
+    request.params.invalid(field, expected).into()
+}
+
+async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let format = request
+        .params
+        .optional("format", parse::word(FORMATS, |word| word))?;
+    let (asset, period) = asset_and_period(&request)?;
+    let head = request.ledger().head().map(|block| block.header.index);
     // Right after sealing, the nodes are still signing the block.
     if let Some(head) = head {
         request.backend.certified(head).await;
@@ -119,9 +134,8 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     };
     let bytes = usize::try_from((period.epochs() * EPOCH_BYTES).min(MOST_BYTES)).unwrap_or(usize::MAX);
     Ok(ApiResponse::document(media, bytes, async move {
-        let field = if month.is_some() { "month" } else { "to" };
         let proof = request.backend.bill(asset, period).await?;
-        let proof = proof.map_err(|too_large| request.params.invalid(field, too_large))?;
+        let proof = proof.map_err(|too_large| period_too_large(&request, too_large))?;
         check_withheld(&request, &proof).await?;
         let estimated_partners = match format {
             None | Some("json") => bill_estimates::partners(&request, &proof).await?,

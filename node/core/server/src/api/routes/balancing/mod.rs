@@ -3,6 +3,7 @@
 pub(crate) mod balance;
 pub(crate) mod bill;
 mod bill_estimates;
+pub(crate) mod diagnosis;
 pub(crate) mod epoch;
 pub(crate) mod journal;
 pub(crate) mod metered;

@@ -5,6 +5,7 @@
 
 mod actions;
 mod community;
+mod diagnosis;
 mod events;
 mod market;
 mod moves;

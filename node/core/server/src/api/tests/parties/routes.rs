@@ -167,6 +167,11 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
             json!({ "assetId": "coop/roof", "from": SEALED, "to": SEALED }),
             READERS,
         ),
+        (
+            "balancing.diagnosis",
+            json!({ "assetId": "coop/roof", "from": SEALED, "to": OPEN }),
+            READERS,
+        ),
         ("audit.requestApproval", at(OPEN), READERS),
         (
             "balancing.peers",

@@ -1,0 +1,46 @@
+//! Why an asset's PPAs may have delivered another amount than its owner expects.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// What a node found out about one PPA. No proof covers it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[doc(hidden)]
+pub struct Diagnosis {
+    pub contract_id: String,
+    pub causes: Vec<Cause>,
+}
+
+/// One reason why a PPA may have delivered another amount than expected.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+#[doc(hidden)]
+pub struct Cause {
+    /// `missing_values`, `estimated_values`, `cap_has_room`, `cap_unchecked`, `firm_unsealed`, `cap_used_up` or `dates`. More may be added.
+    pub code: String,
+    /// Whether it needs a remedy. Otherwise it may be intended.
+    pub warning: bool,
+    /// The cause in words, with any remedy.
+    pub message: String,
+}
+
+impl Cause {
+    /// The code of a PPA that covers only some of the epochs with energy.
+    pub const DATES: &str = "dates";
+
+    pub fn warning(code: &str, message: String) -> Cause {
+        Cause {
+            code: code.to_owned(),
+            warning: true,
+            message,
+        }
+    }
+
+    pub fn note(code: &str, message: String) -> Cause {
+        Cause {
+            warning: false,
+            ..Cause::warning(code, message)
+        }
+    }
+}

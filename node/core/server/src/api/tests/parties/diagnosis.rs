@@ -1,0 +1,92 @@
+//! What the diagnosis of a bill tells a buyer about its seller, a rival and a stranger.
+
+use serde_json::json;
+
+use super::*;
+
+const BUYER: &str = "city/mill";
+const SELLER: &str = "coop/weir";
+/// It buys from the same seller, and is served first.
+const RIVAL: &str = "far/barn";
+/// The buyer has only proposed a PPA to it.
+const STRANGER: &str = "far/stranger";
+
+/// The PPAs are active only in the second of the two epochs in which the buyer has energy.
+fn cluster(rivals_upstream: Option<Rule>) -> Client {
+    let client = Client::joint();
+    let matched = |name, seller, buyer| Terms {
+        delivery: Delivery::Matched,
+        ..terms(name, seller, buyer, FUTURE + 1)
+    };
+    for action in [
+        upsert(SELLER, None, ""),
+        upsert(STRANGER, None, ""),
+        upsert(RIVAL, rivals_upstream, ""),
+        add(matched("creek", SELLER, RIVAL)),
+        add(matched("brook", SELLER, BUYER)),
+    ] {
+        client.must(&OperatorOfAll.key(), action);
+    }
+    let probe = Terms {
+        direction: Direction::From,
+        ..matched("probe", BUYER, STRANGER)
+    };
+    client.must(&Counterparty.key(), propose(probe));
+
+    // Each entry advances the clock by a second.
+    client.solo.state.lock().index += (FUTURE + 2 - NOW) * EPOCH_MS / 1000;
+    for at in [FUTURE, FUTURE + 1] {
+        report(&client, BUYER, at, 5, "l");
+    }
+    client
+}
+
+fn report(client: &Client, meter: &str, at: u64, energy: i64, label: &str) {
+    let mut totals = values(meter, at, energy);
+    totals[0].label = label.parse().expect("a label");
+    client.solo.apply(Body::Tick {});
+    client.must(&MeteringOfAll.key(), Action::SetTotals { totals });
+}
+
+fn diagnosis(client: &Client, actor: Actor) -> String {
+    let got = client.read_as(
+        actor,
+        "balancing.diagnosis",
+        &json!({"assetId": BUYER, "from": FUTURE, "to": FUTURE + 1}),
+    );
+    assert_eq!(got.result(), "done", "{}", got.body);
+    got.body.to_string()
+}
+
+#[test]
+fn a_buyers_diagnosis_is_the_same_whatever_a_rival_or_a_stranger_reports() {
+    for rivals_upstream in [None, under(SELLER)] {
+        let client = cluster(rivals_upstream);
+        report(&client, SELLER, FUTURE + 1, -7, "l");
+        let expected = diagnosis(&client, Counterparty);
+        assert!(expected.contains("brook"), "{expected}");
+        for secret in ["far/", "creek", "probe", "_values"] {
+            assert!(!expected.contains(secret), "{expected}");
+        }
+        assert!(diagnosis(&client, ReaderOfAll).contains("lacks meter values of `far/barn`"));
+
+        for (energy, label) in [(3, "l"), (0, "estimated#1 l")] {
+            for (meter, at) in [(RIVAL, FUTURE + 1), (STRANGER, FUTURE + 1), (SELLER, FUTURE)] {
+                report(&client, meter, at, energy, label);
+                assert_eq!(diagnosis(&client, Counterparty), expected, "{meter} {label}");
+            }
+        }
+        assert!(diagnosis(&client, ReaderOfAll).contains("estimated meter values of `far/barn`"));
+    }
+}
+
+#[test]
+fn a_buyer_learns_of_its_sellers_gap_but_not_its_value() {
+    let client = cluster(None);
+    assert!(diagnosis(&client, Counterparty).contains("lacks meter values of `coop/weir` in 1 epoch"));
+
+    report(&client, SELLER, FUTURE + 1, 0, "l");
+    let expected = diagnosis(&client, Counterparty);
+    report(&client, SELLER, FUTURE + 1, -900, "l");
+    assert_eq!(diagnosis(&client, Counterparty), expected);
+}
