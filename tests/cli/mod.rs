@@ -17,6 +17,7 @@ mod first_steps;
 mod five_nodes;
 mod invoices;
 mod live;
+mod log;
 mod ppa;
 mod resealing;
 mod signing;

@@ -2,7 +2,9 @@
 
 use std::fmt::Write as _;
 
+use gridseal::keys::identity;
 use ledger::Role;
+use serde_json::{Value, json};
 
 use crate::common::parties::{Parties, Party};
 
@@ -137,6 +139,29 @@ fn responses_say_what_is_deferred_disclosed_lapsed_or_ignored() {
     meter("updateReading", 12, 2000, r#""consumption": 2000"#);
 }
 
+fn only_an_auditor_finds_who_signed_the_price(parties: &Parties) {
+    let [coop, factory, grid] = &parties.all;
+    parties.grant(&grid.key("own.key"), Role::Reader, "*");
+    says(grid, "log", 1, "auditor");
+
+    parties.grant(&grid.key("own.key"), Role::Auditor, "*");
+    let log = grid.ok(&["log", "--ppa", "coop/band", "--json", "--key", "own.key"]);
+    let changes = log.lines().filter(|line| line.contains("to 1 kWh at 30 ct"));
+    let changes = changes.map(|line| line.parse::<Value>().expect("JSON"));
+    let [offer, approval] = &Vec::from_iter(changes.filter(|line| line["status"] != "repeated"))[..] else {
+        panic!("{log}");
+    };
+    for (line, party, status, role) in [
+        (offer, coop, "pending", "operator coop/"),
+        (approval, factory, "done", "operator factory/"),
+    ] {
+        assert_eq!(line["key"], json!(identity::public(&party.key("own.key"))));
+        assert_eq!(line["status"], status);
+        assert!(line["signer"].to_string().contains(role), "{line}");
+    }
+    assert_eq!(approval["requested_in"], offer["index"]);
+}
+
 #[test]
 fn two_parties_reprice_a_ppa_and_verify_the_bill() {
     let parties = trading();
@@ -167,6 +192,7 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
     );
     let (code, out, error) = factory.run(&["verify", "band.proof.json", "--genesis", "data/genesis.json"]);
     assert!(code == 0 && out.contains("coop/band@2"), "{out}{error}");
+    only_an_auditor_finds_who_signed_the_price(&parties);
 
     says(coop, &format!("ppa add rest {sides}"), 0, "after its approval");
     says(factory, "approve rest", 0, "in effect from");

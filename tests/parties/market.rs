@@ -199,6 +199,12 @@ fn clearings_last_and_a_recovery_voids_open_books() {
     assert_eq!([&report["clearings"], &report["seals"]], [BOOKS, 2]);
     assert_eq!(report["withheld_from"], placed["index"]);
     assert!(report["index"].as_u64() < placed["index"].as_u64(), "{report}");
+    let (_, log, notes) = coop.run(&["log", "-n", "999", "--key", KEY]);
+    assert_eq!(json!(log.matches(" cleared ").count()), BOOKS, "{log}");
+    assert!(
+        notes.contains(&format!("from {} on are withheld", placed["index"])),
+        "{notes}"
+    );
 
     coop.ok(&["member", "snapshot", "--id", "1"]);
     parties.all.iter_mut().for_each(Party::kill9);

@@ -13,6 +13,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
             ),
             ("node", "Run one node"),
             ("status", "Show each node's role, progress and alarms"),
+            ("log", "Show the newest actions of the replicated log"),
             ("keys", "Create and show keys, and found a cluster"),
             ("member", "Add, remove and list nodes"),
             ("rules", "Show the version of the rules, or adopt a newer one"),

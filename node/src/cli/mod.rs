@@ -19,6 +19,7 @@ mod forward;
 mod help;
 mod import;
 mod keys;
+mod log;
 mod member;
 mod node;
 mod ppa;
@@ -72,6 +73,7 @@ enum Command {
     Pending(signing::Pending),
     Approve(signing::Approve),
     Status(status::Status),
+    Log(log::Command),
     Ppa(ppa::Command),
     Seal(seal::Command),
     Bill(bill::Command),
@@ -264,6 +266,7 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
         Command::Pending(command) => async move { command.run().await }.boxed_local(),
         Command::Approve(command) => async move { command.run().await }.boxed_local(),
         Command::Status(command) => async move { command.run().await }.boxed_local(),
+        Command::Log(command) => async move { command.run().await }.boxed_local(),
         Command::Ppa(command) => async move { command.run().await }.boxed_local(),
         Command::Seal(command) => async move { command.run().await }.boxed_local(),
         Command::Bill(command) => async move { command.run().await }.boxed_local(),

@@ -9,7 +9,7 @@ mod end;
 mod list;
 mod order;
 mod session;
-mod wording;
+pub(super) mod wording;
 
 use clap::{Args, Subcommand};
 

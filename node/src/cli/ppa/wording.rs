@@ -23,11 +23,11 @@ fn trimmed(units: i128, places: u32) -> String {
         .to_owned()
 }
 
-pub(super) fn kwh(watt_hours: impl Into<i128>) -> String {
+pub(in crate::cli) fn kwh(watt_hours: impl Into<i128>) -> String {
     trimmed(watt_hours.into(), 3) + " kWh"
 }
 
-pub(super) fn cents(millionths: i64) -> String {
+pub(in crate::cli) fn cents(millionths: i64) -> String {
     trimmed(millionths.into(), 4) + " ct"
 }
 

@@ -84,18 +84,37 @@ impl Replay {
     /// # Errors
     /// See [`AuditError`].
     pub fn apply(&mut self, index: u64, record: Record) -> Result<(), AuditError> {
+        self.step(index, &record).map(drop)
+    }
+
+    /// The ledger after the records so far.
+    #[doc(hidden)]
+    pub fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    /// The number of recoveries so far.
+    #[doc(hidden)]
+    pub fn recoveries(&self) -> u32 {
+        self.report.recoveries
+    }
+
+    /// Like [`Replay::apply`]. If the record is a valid entry of the ledger, returns it with its results.
+    #[doc(hidden)]
+    pub fn step(&mut self, index: u64, record: &Record) -> Result<Option<(Entry, Applied)>, AuditError> {
         if self.ledger.applied().is_some_and(|applied| index <= applied) {
             return Err(mismatch(index, "is out of order"));
         }
+        let mut executed = None;
         match record {
             Record::Entry(Payload::Blank) => self.ledger.apply_blank(index),
             Record::Entry(Payload::Membership(configs)) => {
-                self.check_voters(index, &configs)?;
-                self.ledger.apply_membership(index, configs);
+                self.check_voters(index, configs)?;
+                self.ledger.apply_membership(index, configs.clone());
             }
-            Record::Entry(Payload::App(bytes)) => self.entry(index, &bytes)?,
+            Record::Entry(Payload::App(bytes)) => executed = self.entry(index, bytes)?,
             Record::Recovery(recovery, cosignatures) => {
-                let recovered = self.ledger.recover_jointly(&recovery, &cosignatures);
+                let recovered = self.ledger.recover_jointly(recovery, cosignatures);
                 recovered.map_err(|why| {
                     mismatch(
                         index,
@@ -108,7 +127,7 @@ impl Replay {
         }
         self.report.entries += 1;
         self.report.index = index;
-        Ok(())
+        Ok(executed)
     }
 
     /// The number of billing runs recorded so far. [`Replay::finish`] computes them again.
@@ -142,6 +161,20 @@ impl Replay {
     /// # Errors
     /// A claimed block was not certified, or a billing run differs from its record.
     pub fn finish(self, claimed: &[(u64, Digest)]) -> Result<Report, AuditError> {
+        self.check_claims(claimed)?;
+        super::runs::check(&self.ledger, &self.spill).map_err(|error| match error {
+            RunError::CannotBill(what) => AuditError::Mismatch(what),
+            other => io::Error::other(other).into(),
+        })?;
+        Ok(Report {
+            voters: self.established,
+            ..self.report
+        })
+    }
+
+    /// Checks that the replay has certified these blocks.
+    #[doc(hidden)]
+    pub fn check_claims(&self, claimed: &[(u64, Digest)]) -> Result<(), AuditError> {
         if self.ledger.genesis().is_none() {
             return Err(AuditError::Mismatch("the log has no genesis".to_owned()));
         }
@@ -168,17 +201,10 @@ impl Replay {
                 }
             }
         }
-        super::runs::check(&self.ledger, &self.spill).map_err(|error| match error {
-            RunError::CannotBill(what) => AuditError::Mismatch(what),
-            other => io::Error::other(other).into(),
-        })?;
-        Ok(Report {
-            voters: self.established,
-            ..self.report
-        })
+        Ok(())
     }
 
-    fn entry(&mut self, index: u64, bytes: &[u8]) -> Result<(), AuditError> {
+    fn entry(&mut self, index: u64, bytes: &[u8]) -> Result<Option<(Entry, Applied)>, AuditError> {
         if let Some(version) = Entry::unknown_version(bytes) {
             let message =
                 format!("log entry {index} has version {version}: audit with the cluster's newer build");
@@ -186,7 +212,7 @@ impl Replay {
         }
         let Ok(entry) = Entry::decode(bytes) else {
             self.ledger.apply_raw(index, bytes);
-            return Ok(());
+            return Ok(None);
         };
         for epoch in self.ledger.needs(&entry) {
             self.spill.load(&mut self.ledger, epoch)?;
@@ -201,7 +227,7 @@ impl Replay {
         if !applied.certified.is_empty() {
             self.spill.evict(&mut self.ledger)?;
         }
-        Ok(())
+        Ok(Some((entry, applied)))
     }
 
     fn count(&mut self, applied: &Applied) {

@@ -1,0 +1,237 @@
+//! Turns replayed records into the lines of the log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::crypto::jws::base64url;
+use ledger::{Action, Applied, Body, Digest, Event, Ledger, Outcome, PublicKey, Role, Timestamp};
+use raft::Payload;
+use serde::Serialize;
+
+use super::effects::Effects;
+use super::filter::Filter;
+use super::wording::{Calendar, Wording, name};
+use crate::cli::audit::reader::Step;
+use server::audit::record::Record;
+
+/// The number of a key's characters that the column `signer` shows.
+const KEY_PREFIX: usize = 8;
+
+#[derive(Clone, Copy, Default, Serialize)]
+#[serde(tag = "status", content = "code", rename_all = "lowercase")]
+pub(super) enum Status {
+    #[default]
+    Done,
+    Refused(&'static str),
+    Pending,
+    Deferred,
+    Repeated,
+}
+
+/// An action, or an event that nobody signed.
+#[derive(Default, Serialize)]
+pub(super) struct Line {
+    pub(super) index: u64,
+    /// Raft's own entries have no time.
+    #[serde(skip)]
+    pub(super) time: Option<Timestamp>,
+    pub(super) signer: Option<String>,
+    key: Option<PublicKey>,
+    #[serde(flatten)]
+    pub(super) status: Status,
+    pub(super) text: String,
+    /// The entry with the first signature, if this one adds to it or withdraws one.
+    pub(super) requested_in: Option<u64>,
+}
+
+/// An action that awaits more signatures.
+#[derive(Clone, Copy)]
+struct Request {
+    index: u64,
+    expires: Timestamp,
+    matches: bool,
+}
+
+pub(super) struct Narrator<'a> {
+    filter: &'a Filter,
+    calendar: &'a Calendar,
+    requests: BTreeMap<Digest, Request>,
+}
+
+impl<'a> Narrator<'a> {
+    pub(super) fn new(filter: &'a Filter, calendar: &'a Calendar) -> Narrator<'a> {
+        Narrator {
+            filter,
+            calendar,
+            requests: BTreeMap::new(),
+        }
+    }
+
+    /// The record's lines that pass the filter.
+    pub(super) fn lines(&mut self, step: &Step<'_>) -> Vec<Line> {
+        let unsigned = |text| Line {
+            index: step.index,
+            time: step.executed.as_ref().map(|(_, applied)| applied.now),
+            text,
+            ..Line::default()
+        };
+        let mut lines = Vec::from_iter(self.cluster_event(step).map(unsigned));
+        let Some((entry, applied)) = &step.executed else {
+            return lines;
+        };
+
+        // Clearings precede all other events of their entry.
+        let wording = Wording {
+            calendar: self.calendar,
+            ledger: step.ledger,
+        };
+        for event in &applied.events {
+            let Event::Cleared(cleared) = event else {
+                break;
+            };
+            if self.filter.matches_clearing(cleared) {
+                lines.push(unsigned(wording.clearing(cleared)));
+            }
+        }
+
+        if let Body::Envelopes { envelopes } = &entry.body {
+            for (envelope, result) in envelopes.iter().zip(&applied.answers) {
+                let effects = Effects {
+                    action: &envelope.action,
+                    result,
+                    applied,
+                    ledger: step.ledger,
+                };
+                lines.extend(self.action(envelope.signer, &effects, &wording));
+            }
+        }
+        lines
+    }
+
+    fn action(&mut self, key: PublicKey, effects: &Effects<'_>, wording: &Wording<'_>) -> Option<Line> {
+        let Applied { index, now, .. } = *effects.applied;
+        let digest = match effects.action {
+            Action::Cosign { action } | Action::Withdraw { action } => *action,
+            _ => effects.result.action,
+        };
+        let request = self
+            .requests
+            .get(&digest)
+            .copied()
+            .filter(|request| now <= request.expires);
+        let matches = request.is_some_and(|request| request.matches) || self.filter.matches(effects);
+
+        if let Some(pending) = effects.ledger.access().pending(&digest, now) {
+            self.requests.retain(|_, request| now <= request.expires);
+            self.requests.entry(digest).or_insert(Request {
+                index,
+                expires: pending.expires(),
+                matches,
+            });
+        } else {
+            self.requests.remove(&digest);
+        }
+        if !matches {
+            return None;
+        }
+
+        Some(Line {
+            index,
+            time: Some(now),
+            signer: Some(signer(effects.ledger, &key)),
+            key: Some(key),
+            status: match effects.outcome() {
+                None => Status::Repeated,
+                Some(Outcome::Refused { refusal }) => Status::Refused(refusal.code()),
+                Some(Outcome::Pending { .. }) => Status::Pending,
+                Some(Outcome::Deferred { .. }) => Status::Deferred,
+                Some(_) => Status::Done,
+            },
+            text: wording.action(effects),
+            requested_in: request.map(|request| request.index),
+        })
+    }
+
+    /// Words a record without actions.
+    fn cluster_event(&self, step: &Step<'_>) -> Option<String> {
+        Some(match (step.record, &step.executed) {
+            // A recovery may have dropped actions of any asset.
+            (Record::Recovery(recovery, _), _) => format!(
+                "The cluster was recovered, with the entries up to {}.",
+                recovery.cut
+            ),
+            _ if !self.filter.is_empty() => return None,
+            (_, Some((entry, applied))) => self.ledger_event(&entry.body, applied)?,
+            (Record::Entry(Payload::Blank), _) => "A leader was elected.".to_owned(),
+            (Record::Entry(Payload::App(_)), _) => "A malformed entry was ignored.".to_owned(),
+            (Record::Entry(Payload::Membership(configs)), _) => {
+                let voters = Vec::from_iter(configs.iter().map(|voters| numbered("node", voters)));
+                format!("Voters: {}.", voters.join(", changing to "))
+            }
+        })
+    }
+
+    fn ledger_event(&self, body: &Body, applied: &Applied) -> Option<String> {
+        let text = match body {
+            Body::Envelopes { .. } => return None,
+            _ if matches!(applied.outcome, Some(Outcome::Began { .. })) => "The cluster was founded.",
+            _ if !self.filter.all => return None,
+            Body::Genesis { .. } | Body::GenesisWithRules { .. } => "Another genesis was ignored.",
+            Body::Tick {} => "The clock advanced.",
+            Body::Jump {} => "The clock advanced after an outage.",
+            Body::Checkpoint {} => "A checkpoint was taken.",
+            Body::EmptyBlock {} => "An empty block was requested for the new voters to sign.",
+            Body::Attestations { .. } => return Some(signatures(applied)),
+        };
+        Some(text.to_owned())
+    }
+}
+
+fn signatures(applied: &Applied) -> String {
+    let nodes = applied.attestations.iter().map(|signed| signed.node).collect();
+    let blocks = applied.attestations.iter().map(|signed| signed.index).collect();
+    let mut text = format!(
+        "Signatures of {} for {}.",
+        numbered("node", &nodes),
+        numbered("block", &blocks)
+    );
+
+    for signed in &applied.attestations {
+        if let Err(refusal) = &signed.result {
+            text += &format!(" That of node {} was refused ({}).", signed.node, refusal.code());
+        }
+    }
+    if let Some(newest) = applied.certified.last() {
+        text += &format!(" Block {newest} is certified.");
+    }
+    text
+}
+
+fn numbered(noun: &str, numbers: &BTreeSet<u64>) -> String {
+    let plural = if numbers.len() == 1 { "" } else { "s" };
+    format!(
+        "{noun}{plural} {}",
+        Vec::from_iter(numbers.iter().map(u64::to_string)).join(", ")
+    )
+}
+
+/// The ledger has no names of people, so a key is described by its beginning and its main role at the time.
+fn signer(ledger: &Ledger, key: &PublicKey) -> String {
+    let access = ledger.access();
+    if access.gateways().contains(key) {
+        return "gateway".to_owned();
+    }
+    if let Some((node, _)) = ledger.node_keys().iter().find(|(_, own)| *own == key) {
+        return format!("node {node}");
+    }
+
+    let prefix = &base64url(&key.0)[..KEY_PREFIX];
+    if access.admins().contains(key) {
+        return format!("{prefix} admin");
+    }
+    for role in [Role::Operator, Role::Metering, Role::Member, Role::Auditor] {
+        if let Some(scope) = access.scopes(key, role).next() {
+            return format!("{prefix} {role} {}", name(scope));
+        }
+    }
+    prefix.to_owned()
+}

@@ -1,0 +1,358 @@
+//! Words meter values, PPAs and seals in kWh, cents and local times. Other actions keep the sentences that their signers were shown.
+
+use std::fmt::Display;
+
+use jiff::ZonedDateTime;
+use jiff::tz::TimeZone;
+use ledger::market::Cleared;
+use ledger::model::contract::ppa::Replacement;
+use ledger::model::contract::{Delivery, Direction, Status, Terms};
+use ledger::model::estimate::is_mark;
+use ledger::{Action, AssetId, Epoch, Ledger, Outcome, RosterBatch, Settlement};
+
+use super::effects::Effects;
+use crate::cli::ppa::wording::{cents, kwh};
+use server::api::{quoted_id, summary};
+
+/// The maximum number of meters that the summary of a batch names.
+const MAX_NAMED: usize = 3;
+
+pub(super) struct Calendar {
+    pub(super) zone: TimeZone,
+    pub(super) epoch_ms: u64,
+}
+
+impl Calendar {
+    /// `None` after the year 9999.
+    pub(super) fn local(&self, ms: u64) -> Option<ZonedDateTime> {
+        let time = jiff::Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?;
+        Some(time.to_zoned_datetime(self.zone.clone()))
+    }
+}
+
+/// Words what one entry did.
+pub(super) struct Wording<'a> {
+    pub(super) calendar: &'a Calendar,
+    /// The state after the entry.
+    pub(super) ledger: &'a Ledger,
+}
+
+impl Wording<'_> {
+    pub(super) fn action(&self, effects: &Effects<'_>) -> String {
+        let request = match effects.action {
+            Action::AddContract {
+                terms,
+                status: Status::Active,
+                ..
+            } => format!("Add {}.", self.ppa(terms)),
+            Action::AddContract { terms, status, .. } => format!("Add {}, as {status}.", self.ppa(terms)),
+            Action::ProposeContract { terms, notice, .. } => {
+                format!("Propose {}, with a notice of {notice} epochs.", self.ppa(terms))
+            }
+            Action::ReplaceContract { replacement } => self.replacement(replacement),
+            Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. } => {
+                format!("Book {}.", self.totals(&Batch::of(totals)))
+            }
+            Action::SetRosterTotals { batch } => {
+                format!("Book {}.", self.totals(&Batch::of_roster(batch, self.ledger)))
+            }
+            Action::Settle { settlements } => {
+                format!("Add {}.", self.additions(&Batch::of(settlements), effects))
+            }
+            Action::SettleRoster { batch } => format!(
+                "Add {}.",
+                self.additions(&Batch::of_roster(batch, self.ledger), effects)
+            ),
+            Action::SealEpoch { epoch, under: None } => format!("Seal {}.", self.start(epoch.get())),
+            Action::SealEpoch {
+                epoch,
+                under: Some(asset),
+            } => format!(
+                "Seal {} for {} and the assets below it.",
+                self.start(epoch.get()),
+                name(asset)
+            ),
+            Action::Seal { asset, epoch } => format!("Seal {} for {}.", self.start(epoch.get()), name(asset)),
+            Action::Correct { asset, epoch } => {
+                format!("Seal {} again for {}.", self.start(epoch.get()), name(asset))
+            }
+            other => summary(other),
+        };
+        match self.result(effects) {
+            Some(result) => format!("{request} {result}"),
+            None => request,
+        }
+    }
+
+    pub(super) fn clearing(&self, Cleared { clearing, .. }: &Cleared) -> String {
+        let price = clearing.price.map(|price| format!(" at {}", cents(price)));
+        format!(
+            "The market {} cleared {}: {}{}.",
+            name(&clearing.market),
+            self.start(clearing.epoch.get()),
+            kwh(clearing.volume),
+            price.unwrap_or_default()
+        )
+    }
+
+    /// When an epoch begins. The date is left out if the entry's heading has it.
+    fn start(&self, epoch: u64) -> String {
+        let Some(start) = self.calendar.local(epoch.saturating_mul(self.calendar.epoch_ms)) else {
+            return format!("epoch {epoch}");
+        };
+        let mut time = format!("{:02}:{:02}", start.hour(), start.minute());
+        if !self.calendar.epoch_ms.is_multiple_of(60_000) {
+            time += &start.strftime(":%S%.f").to_string();
+        }
+
+        let now = self.calendar.local(self.ledger.now().get());
+        if now.is_some_and(|now| now.date() == start.date()) {
+            return time;
+        }
+        format!("{} {time}", start.date())
+    }
+
+    fn ppa(&self, terms: &Terms) -> String {
+        let (seller, buyer) = match terms.direction {
+            Direction::To => (&terms.asset, &terms.partner),
+            Direction::From => (&terms.partner, &terms.asset),
+        };
+        let bound = match terms.delivery {
+            Delivery::Firm => "a firm",
+            Delivery::Matched => "up to",
+            Delivery::AsAvailable => "what is available, up to",
+            Delivery::Shared { .. } => "a share of up to",
+        };
+        let energy = terms.load_max.map_or(terms.energy, |max| max.min(terms.energy));
+
+        let mut parts = vec![format!(
+            "the PPA {}: {} sells {} {bound} {} at {}",
+            name(&terms.id),
+            name(seller),
+            name(buyer),
+            kwh(energy.get()),
+            cents(terms.price.get())
+        )];
+        parts.extend(
+            terms
+                .energy_total
+                .map(|total| format!("at most {} in all", kwh(total.get()))),
+        );
+        parts.extend(
+            terms
+                .valid_from
+                .map(|first| format!("from {}", self.start(first.get()))),
+        );
+        parts.extend(
+            terms
+                .valid_until
+                .map(|last| format!("until {}", self.start(last.get() + 1))),
+        );
+        parts.join(", ")
+    }
+
+    fn replacement(&self, new: &Replacement) -> String {
+        let ppa = self
+            .ledger
+            .ppa(&new.contract)
+            .map_or(&new.contract, |ppa| &ppa.terms().id);
+        let from = match new.valid_from {
+            Some(epoch) => self.start(epoch.get()),
+            None => "the epoch after the last signature".to_owned(),
+        };
+        let dropped = if new.drop_later {
+            ", and drop any later versions"
+        } else {
+            ""
+        };
+        format!(
+            "Change the PPA {} to {} at {}, as {}, from {from}{dropped}.",
+            name(ppa),
+            kwh(new.energy.get()),
+            cents(new.price.get()),
+            name(&new.new_id)
+        )
+    }
+
+    fn totals(&self, batch: &Batch<'_>) -> String {
+        let marks = || counted(batch.marks, "mark") + " of estimated or measured values";
+        let values = match batch.values {
+            0 if batch.marks > 0 => return format!("{} for {}", marks(), self.origin(batch)),
+            1 if batch.negative > 0 => format!("{} fed in by {}", kwh(batch.negative), self.origin(batch)),
+            1 => format!("{} drawn by {}", kwh(batch.positive), self.origin(batch)),
+            count => format!(
+                "{count} values of {}: {} drawn and {} fed in",
+                self.origin(batch),
+                kwh(batch.positive),
+                kwh(batch.negative)
+            ),
+        };
+        if batch.marks == 0 {
+            return values;
+        }
+        format!("{values}, with {}", marks())
+    }
+
+    fn additions(&self, batch: &Batch<'_>, effects: &Effects<'_>) -> String {
+        if let Some(statement) = effects.added_value() {
+            let flow = if statement.meter() == Some(&statement.to) {
+                "drawn"
+            } else {
+                "fed in"
+            };
+            return format!("{} {flow} by {}", kwh(statement.energy.get()), self.origin(batch));
+        }
+        let values = counted(batch.values + batch.marks, "value");
+        format!(
+            "{values} of {}: {} in all",
+            self.origin(batch),
+            kwh(batch.positive - batch.negative)
+        )
+    }
+
+    /// The meters and the times of a batch.
+    fn origin(&self, batch: &Batch<'_>) -> String {
+        let mut meters = Vec::from_iter(batch.meters.iter().take(MAX_NAMED).map(name)).join(", ");
+        if batch.meters.is_empty() {
+            meters += "no known meter";
+        } else if batch.meters.len() > MAX_NAMED {
+            meters += " and others";
+        }
+        match batch.epochs {
+            None => meters,
+            Some((first, last)) if first == last => format!("{meters} at {}", self.start(first)),
+            Some((first, last)) => format!(
+                "{meters} from {} until {}",
+                self.start(first),
+                self.start(last + 1)
+            ),
+        }
+    }
+
+    /// What the request alone doesn't tell.
+    fn result(&self, effects: &Effects<'_>) -> Option<String> {
+        Some(match effects.outcome()? {
+            Outcome::Totals { booked: 0, .. } | Outcome::Reading { processed: false, .. } => {
+                "Nothing changed.".to_owned()
+            }
+            Outcome::Deferred { valid_from, .. } => format!(
+                "Without more signatures, it applies from {}.",
+                self.start(valid_from.get())
+            ),
+            Outcome::EpochSealed { held, .. } if !held.is_empty() => {
+                format!("{} Held {}.", sealing(effects), counted(held.len(), "asset"))
+            }
+            Outcome::EpochSealed { .. } | Outcome::Sealed { .. } => sealing(effects),
+            Outcome::Settled { autoseals, .. } if !autoseals.is_empty() => sealing(effects),
+            _ => return None,
+        })
+    }
+}
+
+fn sealing(effects: &Effects<'_>) -> String {
+    let seals = effects.seals();
+    if seals.is_empty() {
+        return "Made no seal.".to_owned();
+    }
+    let mut corrections = 0;
+    let mut delivered = 0;
+    for sealed in &seals {
+        corrections += usize::from(sealed.seal.version > 0);
+        for served in &sealed.seal.contracts {
+            delivered += served.energy.wide();
+        }
+    }
+
+    let made = counted(seals.len(), "seal");
+    if corrections == 0 {
+        return format!("Made {made}; PPAs delivered {}.", kwh(delivered));
+    }
+    let change = if delivered < 0 { "less" } else { "more" };
+    format!(
+        "Made {made} ({}); PPAs delivered {} {change}.",
+        counted(corrections, "correction"),
+        kwh(delivered.abs())
+    )
+}
+
+/// The sums of an action's meter values.
+#[derive(Default)]
+struct Batch<'a> {
+    values: usize,
+    marks: usize,
+    /// The magnitudes of the values with each sign, in watt-hours.
+    positive: i128,
+    negative: i128,
+    /// The first distinct meters, up to one more than are named.
+    meters: Vec<&'a AssetId>,
+    /// The first and the last.
+    epochs: Option<(u64, u64)>,
+}
+
+impl<'a> Batch<'a> {
+    fn of(values: &'a [Settlement]) -> Batch<'a> {
+        let mut batch = Batch::default();
+        for value in values {
+            batch.add(
+                Some(&value.meter),
+                value.epoch,
+                value.label.as_str(),
+                value.consumption.get(),
+            );
+        }
+        batch
+    }
+
+    fn of_roster(packed: &RosterBatch, ledger: &'a Ledger) -> Batch<'a> {
+        let meters = ledger.roster(&packed.roster).map_or(&[][..], |meters| meters);
+        let mut batch = Batch::default();
+        for row in packed.rows.iter() {
+            batch.add(
+                meters.get(row.place as usize),
+                packed.epoch,
+                packed.label.as_str(),
+                row.consumption,
+            );
+        }
+        batch
+    }
+
+    fn add(&mut self, meter: Option<&'a AssetId>, epoch: Epoch, label: &str, energy: i64) {
+        if is_mark(label, energy) {
+            self.marks += 1;
+        } else {
+            self.values += 1;
+        }
+        if energy < 0 {
+            self.negative -= i128::from(energy);
+        } else {
+            self.positive += i128::from(energy);
+        }
+
+        if let Some(meter) = meter
+            && self.meters.len() <= MAX_NAMED
+            && !self.meters.contains(&meter)
+        {
+            self.meters.push(meter);
+        }
+        let epoch = epoch.get();
+        let (first, last) = self.epochs.unwrap_or((epoch, epoch));
+        self.epochs = Some((first.min(epoch), last.max(epoch)));
+    }
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// An id, quoted unless it is one plain word, so that it can't imitate the sentence around it.
+pub(super) fn name(id: impl Display) -> String {
+    let id = id.to_string();
+    if id
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"/_-@*".contains(&byte))
+    {
+        return id;
+    }
+    quoted_id(id)
+}
