@@ -3,6 +3,7 @@
 #[cfg(target_os = "linux")]
 pub mod bench;
 mod bill;
+mod bill_diagnosis;
 mod bill_estimates;
 mod bill_idle;
 mod billing_checks;
@@ -16,6 +17,7 @@ mod first_steps;
 mod five_nodes;
 mod invoices;
 mod live;
+mod log;
 mod ppa;
 mod ppa_offers;
 mod ppa_spot;

@@ -18,7 +18,7 @@ mod resealing;
 mod rivals;
 mod session;
 mod waiting;
-mod wording;
+pub(super) mod wording;
 
 use clap::{Args, Subcommand};
 
