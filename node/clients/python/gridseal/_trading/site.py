@@ -10,8 +10,8 @@ from .contracts import Agreement
 from .view import MILLION, NO_BATTERY, Battery, Turn, terms_in_view
 
 _EPOCH_SECONDS = 900
-# A view shows an imbalance once its seal has been due for this many epochs. The leader looks for due epochs every two
-# seconds, which is a whole epoch at a scenario's shortest `quarter_hour`.
+# A view shows an imbalance once its seal has been due for this many epochs. That leaves the cluster time to seal,
+# even at a scenario's shortest `quarter_hour`.
 _SEALING = Fraction(5, 4)
 
 

@@ -54,6 +54,7 @@ pub(crate) struct Setup {
     pub(crate) verified: mpsc::UnboundedReceiver<Header>,
     pub(crate) signed: watch::Sender<Option<SignedRange>>,
     pub(crate) sealing: Sealing,
+    pub(crate) epoch_ms: u64,
     pub(crate) falsify: Option<ByzantineConfig>,
 }
 
@@ -103,6 +104,6 @@ pub(crate) fn start(setup: Setup) {
     setup
         .supervisor
         .spawn("resealer", setup.gateway.clone().reseal(setup.sealing));
-    let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing);
+    let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing, setup.epoch_ms);
     setup.supervisor.spawn_actor("scheduler", scheduler);
 }

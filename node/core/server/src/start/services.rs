@@ -58,6 +58,7 @@ pub(super) async fn start(
         verified: replication.verified,
         signed,
         sealing: config.cluster.seal,
+        epoch_ms: config.genesis.epoch_ms,
         falsify: config.falsify,
     });
 
