@@ -266,3 +266,25 @@ fn a_schedule_is_read_from_parquet_with_nullable_columns() {
         assert!(error.contains(words), "{error}");
     }
 }
+
+#[test]
+fn a_community_battery_plans_with_the_share_of_an_agreement() {
+    // The farm produces 10 kWh in each of the first two quarter-hours.
+    let values = meters(&[
+        ("Farm", &[(0, 5_000), (0, 5_000), (0, 0), (0, 0)]),
+        ("Dairy", &[(500, 0); 4]),
+    ]);
+    let terms = community(&["Dairy", "Farm"], "buy = '30 ct'\nsell = '8 ct'")
+        + "scale_production = '200 %'
+        [[ppa]]\nname = 'sun'\nseller = 'Farm'\nbuyer = 'Dairy'\nprice = '10 ct'\ndelivery = 'as_available'
+        [[battery]]\nname = 'b'\nmembers = ['Dairy']\ncapacity = '5 kWh'\npower = '20 kW'\nefficiency = '100 %'\ncontrol = 'community'
+        [sweep]\n'ppa.sun.share' = ['100 %', '10 %', '7 %']";
+    let (study, _folder) = folder::study(&terms, &[("m.csv", &values)]).expect("it runs");
+
+    // The dairy needs 2,000 Wh, and its battery lets it use all that it has contracted.
+    let from_grid = study
+        .variants
+        .iter()
+        .map(|(_, outcome)| outcome.accounts[0].from_grid);
+    assert_eq!(Vec::from_iter(from_grid), [2_000, 0, 0, 600]);
+}

@@ -346,14 +346,19 @@ impl MeterValues {
     /// Returns what a member used and produced in each epoch.
     pub(crate) fn of_member(&self, member: usize) -> impl Iterator<Item = (u32, u32)> {
         let column = self.columns.get(member);
-        self.epochs().map(move |epoch| {
-            let flow = column.and_then(|column| {
-                column
-                    .flows
-                    .get(usize::try_from(epoch.checked_sub(column.first)?).ok()?)
-            });
-            flow.copied().unwrap_or_default()
-        })
+        self.epochs()
+            .map(move |epoch| Self::flow(column, epoch).unwrap_or_default())
+    }
+
+    /// Returns what a member used and produced in one epoch.
+    pub(crate) fn in_epoch(&self, member: usize, epoch: u64) -> (u32, u32) {
+        Self::flow(self.columns.get(member), epoch).unwrap_or_default()
+    }
+
+    fn flow(column: Option<&Column>, epoch: u64) -> Option<(u32, u32)> {
+        let column = column?;
+        let index = usize::try_from(epoch.checked_sub(column.first)?).ok()?;
+        column.flows.get(index).copied()
     }
 
     /// What all members used and produced in `count` epochs, in watt-hours: a row an epoch, a pair a member.

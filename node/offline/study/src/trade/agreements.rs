@@ -14,6 +14,31 @@ use crate::input::quantity::WHOLE;
 use crate::input::series::Series;
 use crate::input::tariff::cost;
 
+/// What limits an agreement in each quarter-hour. Deliveries and the batteries' plans both follow it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Limit {
+    at_most: i64,
+    /// In millionths of the seller's production.
+    share: Option<i64>,
+}
+
+impl Limit {
+    pub(super) fn of(ppa: &Ppa) -> Self {
+        Self {
+            at_most: ppa.cap(),
+            share: ppa.share.map(|share| share.0.into()),
+        }
+    }
+
+    /// Returns the limit in watt-hours. The seller's `production` is looked up only for a share.
+    pub(super) fn energy(self, production: impl FnOnce() -> i64) -> i64 {
+        match self.share {
+            Some(share) => up_to(production(), share, WHOLE).min(self.at_most),
+            None => self.at_most,
+        }
+    }
+}
+
 /// One agreement, with its parties as indexes of members.
 #[derive(Clone)]
 struct Deal {
@@ -21,7 +46,7 @@ struct Deal {
     number: usize,
     seller: usize,
     buyer: usize,
-    at_most: i64,
+    limit: Limit,
     terms: Ppa,
 }
 
@@ -38,9 +63,7 @@ impl Deal {
         {
             return 0;
         }
-        let made = quarter.members[self.seller].made;
-        let share = self.terms.share.map(|share| up_to(made, share.0.into(), WHOLE));
-        share.map_or(self.at_most, |share| share.min(self.at_most))
+        self.limit.energy(|| quarter.members[self.seller].made)
     }
 
     /// Books the payment for `energy`, which the buyer may count as contracted production.
@@ -105,7 +128,7 @@ impl Agreements {
                 number,
                 seller: index(&ppa.seller),
                 buyer: index(&ppa.buyer),
-                at_most: ppa.cap(),
+                limit: Limit::of(ppa),
                 terms: ppa.clone(),
             };
             deliveries.push(match ppa.delivery {

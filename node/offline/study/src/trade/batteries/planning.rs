@@ -225,6 +225,14 @@ impl Planner<'_> {
             .collect()
     }
 
+    fn production(&self, member: usize, epoch: u64) -> i64 {
+        let (_, made) = self.values.in_epoch(member, epoch);
+        self.community.member[member]
+            .terms
+            .scale_production
+            .of(made.into())
+    }
+
     /// Whether an optimising battery meets prices at which its plan may not be the best.
     fn is_nonconvex(&self, units: &[Unit]) -> bool {
         let optimises = |unit: &&Unit| {
@@ -265,7 +273,8 @@ impl Planner<'_> {
             }
             if let Some(reach) = reach {
                 for (net, epoch) in net.iter_mut().zip(timeline.epochs.clone()) {
-                    *net = reach.members[member].reachable(*net, timeline.day(epoch).date);
+                    let production = |seller| self.production(seller, epoch);
+                    *net = reach.members[member].reachable(*net, timeline.day(epoch).date, production);
                 }
             }
             pool.add(&net, tariff.of(member, self.table)?)?;

@@ -5,13 +5,15 @@ use jiff::civil::Date;
 use crate::input::community::period::Period;
 use crate::input::community::{Delivery, Model, SharingKey};
 use crate::input::quantity::WHOLE;
+use crate::trade::agreements::Limit;
 use crate::trade::quarter::up_to;
 
 /// An agreement that can deliver energy to or from the owner of such a battery.
 #[derive(PartialEq, Eq)]
 struct Link {
     is_purchase: bool,
-    cap: i64,
+    seller: usize,
+    limit: Limit,
     /// Of the agreement, and of the other party's membership.
     periods: [Period; 2],
 }
@@ -79,7 +81,8 @@ impl Reach {
                     if members[own].pooled != WHOLE || !members[own].without_share.is_empty() {
                         members[own].links.push(Link {
                             is_purchase: own == buyer,
-                            cap: ppa.cap(),
+                            seller,
+                            limit: Limit::of(ppa),
                             periods,
                         });
                     }
@@ -112,8 +115,8 @@ impl Access {
         self.period.contains(date) && (self.pooled != 0 || self.links(date).next().is_some())
     }
 
-    /// Returns the part of the member's net load that counts for the joint plan.
-    pub(super) fn reachable(&self, net: i64, date: Date) -> i64 {
+    /// Returns the part of the member's net load that counts for the joint plan. `production` gives any member's in that quarter-hour.
+    pub(super) fn reachable(&self, net: i64, date: Date, production: impl Fn(usize) -> i64) -> i64 {
         if !self.is_connected(date) {
             return 0;
         }
@@ -123,7 +126,8 @@ impl Access {
             return net;
         }
         let links = self.links(date).filter(|link| link.is_purchase == (net > 0));
-        let agreed = links.fold(0, |sum, link| (sum + link.cap).min(net.abs()));
+        let limits = links.map(|link| link.limit.energy(|| production(link.seller)));
+        let agreed = limits.fold(0, |sum, limit| (sum + limit).min(net.abs()));
         net.signum() * (agreed + up_to(net.abs() - agreed, pooled, WHOLE))
     }
 }
