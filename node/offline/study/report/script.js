@@ -306,6 +306,16 @@ function show(place) {
   ]));
 }
 
+// The report leads with the terms as agreed, unless unserved energy makes their saving misleading.
+const leadsWithAgreed = data.agreed !== null && !totalDiffers;
+
+function agreed() {
+  if (!leadsWithAgreed) return "";
+  const { saving } = data.variants[data.agreed];
+  const result = saving < 0 ? `pay ${money(-saving)} more` : `save ${money(saving)}`;
+  return ` With the terms as agreed, the members together ${result}.`;
+}
+
 // The ways of trading that save most; those that differ by less than the currency's minor unit are equal.
 function best() {
   if (totalDiffers) {
@@ -316,13 +326,15 @@ function best() {
   const rounded = (one) => Math.round(10 ** data.decimals * one.saving);
   const most = Math.max(...data.variants.map(rounded));
   if (most <= 0) return "";
+  if (leadsWithAgreed && rounded(data.variants[data.agreed]) === most) return "";
+  const subject = leadsWithAgreed ? "They would" : "The members together";
   const names = data.variants.filter((one) => rounded(one) === most).map((one) => `“${one.name}”`);
   const others = names.length > 3 ? `${names.splice(2).length} others` : names.pop();
-  return ` The members together save most with ${names.length ? names.join(", ") + " and " : ""}${others}: ${money(most / 10 ** data.decimals)}.`;
+  return ` ${subject} save most with ${names.length ? names.join(", ") + " and " : ""}${others}: ${money(most / 10 ** data.decimals)}.`;
 }
 
 document.title = find("name").textContent = data.name;
-find("summary").textContent = `${data.period[0]} to ${data.period[1]}.${best()}`;
+find("summary").textContent = `${data.period[0]} to ${data.period[1]}.${agreed()}${best()}`;
 const has_co2 = data.variants.some((one) => one.co2_kg !== null);
 const has_matching = data.variants.some((one) => "matching_hourly" in one.details);
 find("no-co2").hidden = has_co2;
@@ -351,7 +363,7 @@ find("gaps").open = data.missing.length < 4;
 find("gaps").firstElementChild.textContent = "Some meters have gaps, which count as 0, so the figures are too low.";
 const choice = find("variant");
 for (const { variant } of data.charts) choice.add(new Option(data.variants[variant].name, variant));
-choice.value = data.headline;
+choice.value = leadsWithAgreed ? data.agreed : data.headline;
 const again = () => show(Number(choice.value));
 choice.addEventListener("change", again);
 find("line").addEventListener("change", again);

@@ -14,6 +14,7 @@ use super::report_lines;
 use super::report_periods::Periods;
 use super::tables::quarter_prices;
 use crate::details::{CHARTED, Details};
+use crate::input::variant::AS_AGREED;
 use crate::table::{Column, Columns};
 use crate::trade::Inputs;
 use crate::{Account, Assessment, Error, Indicators, Outcome, Variant};
@@ -144,12 +145,17 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         )
     };
     let headline = (1..study.variants.len()).rev().max_by_key(rank).unwrap_or(0);
+    let agreed = study
+        .variants
+        .iter()
+        .take(CHARTED)
+        .position(|(variant, _)| variant.name == AS_AGREED);
     let charts = (0..study.variants.len())
         .filter(|index| *index < CHARTED || *index == headline)
         .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
     Ok(json!({
-        "name": community.name, "currency": community.currency, "period": period, "notes": study.values.notes,
+        "name": community.name, "currency": community.currency, "period": period, "agreed": agreed, "notes": study.values.notes,
         "decimals": billing::currency::decimals(&community.currency),
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
         "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": assessment.warnings(),
