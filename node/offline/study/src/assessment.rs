@@ -1,11 +1,11 @@
 //! Computes the indicators by which variants are compared, per member and for the whole community.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::details::Details;
-use crate::details::ratio;
+use crate::details::{Details, NetFlow, ratio};
+use crate::input::community::terms::Ppa;
 use crate::input::community::timed::Pricing;
 use crate::input::community::{Delivery, Model, SharingPrice};
 use crate::input::error::abbreviate;
@@ -83,6 +83,9 @@ pub struct Assessment<'a> {
     members: Vec<Vec<Indicators>>,
     /// By variant.
     pub(crate) details: Vec<Arc<Details>>,
+    /// Whether the community's figures follow its net flow. Behind a root limit of 0, the supplier resells what members feed in, so their
+    /// accounts overstate the grid. Variants are comparable only if all use the same definition.
+    uses_net_flow: bool,
 }
 
 /// Returns each member's bill and unserved energy.
@@ -95,6 +98,20 @@ fn bills(outcome: &Outcome, details: &Details) -> Vec<(i64, i64)> {
 pub(crate) fn untraded_bills(community: &Model, inputs: &Inputs) -> Result<Vec<(i64, i64)>, CommunityError> {
     let (outcome, details) = trade::run(&community.without_trading(), inputs)?;
     Ok(bills(&outcome, &details))
+}
+
+/// Returns the agreements that would deliver their seller's surplus, if it had any.
+fn agreements_without_surplus<'a>(community: &'a Model, details: &Details) -> Vec<&'a Ppa> {
+    let members = community.member.iter().enumerate();
+    let with_surplus: BTreeSet<&String> = members
+        .filter(|(index, _)| details.has_surplus(*index))
+        .map(|(_, member)| &member.name)
+        .collect();
+
+    community
+        .physical_agreements()
+        .filter(|ppa| ppa.delivery != Delivery::Firm && !ppa.is_void() && !with_surplus.contains(&ppa.seller))
+        .collect()
 }
 
 impl Study {
@@ -112,6 +129,14 @@ impl Study {
             .any(|(variant, _)| variant.community.has_lines())
     }
 
+    /// Whether any variant's root line has a limit of 0.
+    fn has_zero_root_limit(&self) -> bool {
+        self.variants
+            .iter()
+            .filter_map(|(variant, _)| variant.community.model.root_limits())
+            .any(|limits| limits.contains(&0))
+    }
+
     /// Computes the indicators. This simulates each further set of tariffs and roofs without trading.
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
@@ -121,6 +146,7 @@ impl Study {
             study: self,
             members: Vec::new(),
             details: Vec::new(),
+            uses_net_flow: self.has_zero_root_limit(),
         };
         for (variant, outcome) in &self.variants {
             let community = &variant.community;
@@ -185,7 +211,7 @@ impl Assessment<'_> {
             .iter()
             .fold(Indicators::default(), Indicators::plus);
         let details = &self.details[variant];
-        if let Some(root) = details.root {
+        if self.uses_net_flow {
             let remainders = |side: usize| {
                 details
                     .coverage
@@ -194,8 +220,8 @@ impl Assessment<'_> {
                     .map(|own| own[side])
                     .sum::<i64>()
             };
-            total.uncovered += root.imported - remainders(0);
-            total.unused += root.exported - remainders(1);
+            total.uncovered += details.net_flow.imported - remainders(0);
+            total.unused += details.net_flow.exported - remainders(1);
         }
         total
     }
@@ -204,12 +230,14 @@ impl Assessment<'_> {
     pub(crate) fn account(&self, variant: usize) -> Account {
         let (_, outcome) = &self.study.variants[variant];
         let all = indicators::sum(&outcome.accounts);
+        if self.uses_net_flow {
+            let NetFlow { peak, co2, .. } = self.details[variant].net_flow;
+            return Account { peak, co2, ..all };
+        }
+
         let draws = outcome.quarters.iter().map(|quarter| quarter.from_grid);
-        let (peak, co2) = match self.details[variant].root {
-            Some(root) => (root.peak, root.co2),
-            None => (draws.max().unwrap_or(0), all.co2),
-        };
-        Account { peak, co2, ..all }
+        let peak = draws.max().unwrap_or(0);
+        Account { peak, ..all }
     }
 
     /// Whether any variant has lines.
@@ -308,8 +336,38 @@ impl Assessment<'_> {
         affected
             .iter()
             .map(|(warning, names)| format!("{}: {warning}", abbreviate(names, 3)))
+            .chain(self.sellers_without_surplus(range.clone()))
             .chain(self.unbacked_trades(range))
             .collect()
+    }
+
+    /// Returns one warning for all agreements that deliver only a surplus, of which their seller has none.
+    fn sellers_without_surplus(&self, range: Range<usize>) -> Option<String> {
+        let mut names = Vec::new();
+        let mut parties = BTreeSet::new();
+        let variants = self.study.variants.iter().zip(&self.details);
+        for ((variant, _), details) in variants.take(range.end).skip(range.start) {
+            let community = variant.community.to_model();
+            let idle = agreements_without_surplus(&community, details);
+            if !idle.is_empty() {
+                names.push(variant.name.as_str());
+            }
+            parties.extend(
+                idle.iter()
+                    .map(|ppa| format!("from {} to {}", ppa.seller, ppa.buyer)),
+            );
+        }
+        if names.is_empty() {
+            return None;
+        }
+
+        let parties: Vec<&str> = parties.iter().map(String::as_str).collect();
+        Some(format!(
+            "{}: PPAs deliver nothing {}, because the seller never has a surplus of its own. Unlike a cluster, a study doesn't resell \
+             what a member buys; name the producer as the seller, or check the seller's meters",
+            abbreviate(&names, 3),
+            abbreviate(&parties, 10)
+        ))
     }
 
     /// Returns one warning for all variants with trades that the meters don't back. It describes the worst.
@@ -377,6 +435,11 @@ impl Assessment<'_> {
         if self.has_lines() {
             let note = "The baseline has the lines of the file as written, so savings also include the effect of changed lines. Behind a \
                         full line, the grid stands for whoever buys and resells the energy that members don't trade";
+            notes.push(note.to_owned());
+        }
+        if self.uses_net_flow {
+            let note = "A root line in this study has a limit of 0, so in every variant the community's CO2, self-sufficiency, self-consumption \
+                        and peak follow its net flow. A member's figures count all that it buys from the supplier as the grid's";
             notes.push(note.to_owned());
         }
         if self.compares_k_in_range() {

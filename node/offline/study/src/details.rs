@@ -19,8 +19,7 @@ pub(crate) struct Details {
     /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
     pub(crate) lines: Option<LineResults>,
-    /// Present if the root line has a limit of 0. The supplier then resells what members feed in, so their accounts overstate the grid.
-    pub(crate) root: Option<RootFlow>,
+    pub(crate) net_flow: NetFlow,
     /// By member: the bill and the unserved energy without trading, if they were computed with the variant's own battery schedules.
     pub(crate) untraded: Option<Vec<(i64, i64)>>,
     /// The checksum of what a mechanism sees.
@@ -42,6 +41,13 @@ pub(crate) struct Details {
 }
 
 impl Details {
+    /// Whether a member ever has more energy than it uses or stores, even if the lines curtail all of that.
+    pub(crate) fn has_surplus(&self, member: usize) -> bool {
+        let [_, unused] = self.coverage.remainders[member];
+        let [_, curtailed] = self.cut(member);
+        self.coverage.supplied[member] + unused + curtailed > 0
+    }
+
     /// Returns a member's unserved and curtailed watt-hours.
     pub(crate) fn cut(&self, member: usize) -> [i64; 2] {
         self.lines.as_ref().map_or([0; 2], |lines| lines.members[member])
@@ -68,9 +74,9 @@ impl LineResults {
     }
 }
 
-/// What the root line carried, in watt-hours.
+/// What the community as a whole exchanged with the grid, in watt-hours. With lines, it is what the root carried.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct RootFlow {
+pub(crate) struct NetFlow {
     pub(crate) imported: i64,
     pub(crate) exported: i64,
     /// The largest import in a quarter-hour.

@@ -30,7 +30,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use crate::CommunityError;
-use crate::details::{Details, LineResults, RootFlow};
+use crate::details::{Coverage, Details, NetFlow};
 use crate::input::community::Model;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::{PriceTable, cost};
@@ -151,12 +151,7 @@ pub(crate) fn run(community: &Model, inputs: &Inputs) -> Result<(Outcome, Detail
     let market = inputs.market(community)?;
     let (outcome, mut details) = inputs.trade(&market).finish(market.prices());
     market.batteries.report(community, &mut details);
-    if community.root_limits().is_some_and(|limits| limits.contains(&0)) {
-        details.root = (details.lines.as_ref()).map(|lines| root_flow(lines, market.prices()));
-        let note = "Where the root line has a limit of 0, the community's CO2, self-sufficiency, self-consumption and peak follow that \
-                    line's flow. A member's figures count all that it buys from the supplier as the grid's";
-        details.notes.push(note.to_owned());
-    }
+    details.net_flow = net_flow(&details.coverage, market.prices());
     details
         .warnings
         .extend(price_units::warnings(community, inputs.values, market.prices())?);
@@ -164,13 +159,14 @@ pub(crate) fn run(community: &Model, inputs: &Inputs) -> Result<(Outcome, Detail
     Ok((outcome, details))
 }
 
-fn root_flow(lines: &LineResults, prices: &PriceTable) -> RootFlow {
-    let mut root = RootFlow::default();
-    for (epoch, flow) in prices.timeline.epochs.clone().zip(lines.flows_of(0)) {
-        root.imported += flow.max(0);
-        root.exported -= flow.min(0);
-        root.peak = root.peak.max(flow);
-        root.co2 += cost(flow.max(0), prices.co2.at(epoch));
+fn net_flow(coverage: &Coverage, prices: &PriceTable) -> NetFlow {
+    let mut net = NetFlow::default();
+    for (epoch, [uncovered, unused]) in prices.timeline.epochs.clone().zip(&coverage.quarter_remainders) {
+        let flow = uncovered - unused;
+        net.imported += flow.max(0);
+        net.exported -= flow.min(0);
+        net.peak = net.peak.max(flow);
+        net.co2 += cost(flow.max(0), prices.co2.at(epoch));
     }
-    root
+    net
 }

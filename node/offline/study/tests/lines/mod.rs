@@ -5,9 +5,12 @@ mod errors;
 mod laws;
 mod plans;
 
+use loggen::Rng;
 use serde_json::{Value, json};
 use study::Study;
+use test_size::quick_or_full;
 
+use crate::certified;
 use crate::folder::{self, column, community, meters};
 
 const TARIFF: &str = "buy = '30 ct'\nsell = '10 ct'";
@@ -112,6 +115,7 @@ fn darkness_is_neither_self_sufficiency_nor_a_silent_saving_and_emits_nothing() 
     let page = std::fs::read_to_string(folder.path().join("report.html")).expect("the report");
     let (_, data) = page.split_once("id=\"data\">").expect("the data");
     let data: Value = serde_json::from_str(data.split_once("</script>").expect("its end").0).expect("JSON");
+    assert_eq!(data["agreed"], 1);
     assert_eq!(data["headline"], 2, "the variant that saves most is darker");
     let unserved = &data["charts"][1]["lines"]["unserved"];
     assert_eq!(
@@ -275,6 +279,52 @@ fn behind_a_root_with_a_limit_of_zero_the_communitys_figures_follow_its_flow() {
             names.map(|name| of(&study, 0, "variants", name)[0]),
             expected,
             "{limits}"
+        );
+    }
+}
+
+#[test]
+fn one_root_limit_of_zero_makes_all_variants_follow_the_net_flow() {
+    // A's surplus covers the others' 800 Wh in the first quarter-hour, although nobody trades.
+    for (export, expected) in [("0 W", "1800"), ("8 W", "2600")] {
+        let variant = |limit: &str| {
+            format!("[[variant]]\nname = '{limit}'\nline = [{{ name = 'root', export = '{limit}' }}]\n")
+        };
+        let sweep = format!("[[line]]\nname = 'root'\n[sweep]\n'line.root.export' = ['4 W', '{export}']");
+        for terms in [variant("4 W") + &variant(export), sweep] {
+            let study = run(&VILLAGE, &terms);
+            assert_eq!(column(&study, "variants", "co2_g"), [expected; 3], "{terms}");
+            let sufficiency = column(&study, "variants", "self_sufficiency");
+            assert!(sufficiency.iter().all(|own| *own == sufficiency[0]), "{terms}");
+        }
+    }
+}
+
+#[test]
+fn the_net_flow_is_the_roots_flow_under_any_terms() {
+    for seed in 0..quick_or_full(2, 8) {
+        let (text, files) = certified::draw(&mut Rng(seed), certified::LENGTH);
+        let text = text
+            .lines()
+            .filter(|line| !line.starts_with("grid_co2"))
+            .collect::<Vec<_>>()
+            .join("\n");
+        let text = format!(
+            "grid_co2 = '1000 g/kWh'\n{text}\n[[line]]\nname = 'root'\nimport = '2 kW'\nexport = '0 W'"
+        );
+        let (study, _folder) = certified::run(&text, &files);
+
+        let total = |table: &str, name: &str| -> i64 {
+            let cells = column(&study, table, name);
+            cells
+                .iter()
+                .map(|cell| cell.parse::<i64>().expect("a number"))
+                .sum()
+        };
+        assert_eq!(
+            total("variants", "co2_g"),
+            total("line_quarters", "flow_wh"),
+            "{text}"
         );
     }
 }
