@@ -136,7 +136,7 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     assert_eq!(code, 0, "{said}");
     assert!(out.contains("would have taken other turns"), "{out}");
     // Two groups, for scarcity changes prices only: 8 times 4 members' draw and need of sharing, 2 roofs, 2 agreements, and 4 or 3 shares.
-    let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster reproduced the study's figures in all 248 quantities";
+    let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster's seals match the study's figures in all 248 quantities";
     assert!(out.contains(agreed), "{out}");
     let command = out
         .lines()

@@ -1,10 +1,12 @@
 //! The `priority` of agreements in a study, in its certification and in an operated community.
 
+use std::sync::Arc;
+
 use loggen::Rng;
-use study::{Certification, Operation, Source, Study};
+use study::{Certification, Operation, Replay, Source, Study};
 use test_size::quick_or_full;
 
-use crate::certified::{certify, verify};
+use crate::certified::{FIRST, certify, verify};
 use crate::folder::{self, community, meters};
 
 const NAMES: [&str; 4] = ["A", "B", "C", "D"];
@@ -113,6 +115,97 @@ fn a_ledger_delivers_by_the_same_priorities() {
                 "rules {rules}:\n{terms}"
             );
         }
+    }
+}
+
+#[test]
+fn the_ledger_computes_ranked_sellers_with_any_dates() {
+    let dates = ["", "valid_from = '2026-06-02'", "valid_until = '2026-06-01'"];
+    let seller = &[(0, 100); 58];
+    let buyer = &[(100, 0); 58];
+    let values = meters(&[("A", seller), ("B", seller), ("C", buyer), ("D", buyer)]);
+    let around_midnight = FIRST + 54..FIRST + 58;
+
+    for seed in 0..quick_or_full(2, 12) {
+        let rng = &mut Rng(seed);
+        let is_operated = seed % 2 == 0;
+        let mut terms = "[sharing]\nkey = 'dynamic'\nprice = '9 ct'\n".to_owned();
+        for (name, rank) in [("BC", 2), ("AC", 1), ("AD", 2), ("BD", 1)] {
+            let priority = if is_operated { rng.pick(&[1, 2]) } else { rank };
+            let delivery = rng.pick(&["matched", "matched", "as_available", "firm"]);
+            let at_most = rng.between(40, 95);
+            let rest = format!("priority = {priority}\ndelivery = '{delivery}'\nat_most = '{at_most} Wh'\n");
+            terms += &ppa(name, &(rest + rng.pick(&dates)));
+        }
+        if is_operated {
+            terms += OPERATION;
+        }
+
+        let (study, folder) = folder::study(&text(&terms), &[("m.csv", &values)]).expect("it runs");
+        let mut plan = Certification::with_rules(&study, around_midnight.clone(), 5).expect("planned");
+        plan.adapt_to_ages(0, &[3, 4, 5, 6]).expect("adapted");
+        assert_eq!(plan.groups()[0].agreements().len(), 4, "{terms}");
+        assert!(plan.firm_agreement_notes().is_empty());
+
+        let out = folder.path().join("results");
+        let seals = certify([5, 5], &study, around_midnight.clone(), &out);
+        assert_eq!(seals.and_then(|seals| verify(&out, &seals)), Ok(8), "{terms}");
+    }
+}
+
+#[test]
+fn agreements_that_the_ledger_does_not_compute_are_announced_with_the_reason() {
+    for (rest, rules, reason) in [
+        ("share = '50 %'", 3, "`share`"),
+        ("valid_until = '2026-06-01'", 3, "has dates"),
+        ("priority = 2", 2, "rules 2"),
+        (OPERATION, 2, "rules 2"),
+    ] {
+        let study = try_run(&(ppa("AC", "") + &ppa("BC", rest))).expect("it runs");
+        let plan = Certification::with_rules(&study, study.values.epochs(), rules).expect("planned");
+        assert!(plan.groups()[0].agreements().is_empty());
+
+        let notes = plan.firm_agreement_notes();
+        assert_eq!(notes.len(), 1, "{notes:?}");
+        assert!(
+            notes[0].starts_with("as agreed: ") && notes[0].contains(reason),
+            "{notes:?}"
+        );
+    }
+
+    let chain = ppa("AB", "") + &ppa("BC", "") + "[market]\nkind = 'uniform'";
+    let study = Arc::new(try_run(&chain).expect("it runs"));
+    let replay = Replay::new(Arc::clone(&study), 1, FIRST..FIRST + 1).expect("a replay");
+    assert_eq!(replay.firm_agreements_reason(), None);
+    let replay = Replay::with_cluster_market(study, 1, FIRST..FIRST + 1).expect("a replay");
+    assert!(
+        replay
+            .firm_agreements_reason()
+            .expect("a reason")
+            .contains("both buys and sells")
+    );
+}
+
+#[test]
+fn a_seller_without_a_surplus_is_warned_of_once() {
+    for (rest, count) in [
+        ("", 1),
+        ("delivery = 'as_available'", 1),
+        ("[sweep]\n'ppa.CD.priority' = [0, 1, 2]", 1),
+        ("delivery = 'firm'\nat_most = '10 Wh'", 0),
+        ("at_most = '0 Wh'", 0),
+    ] {
+        // B sells nothing either, but only because A comes first.
+        let terms = ppa("AC", "") + &ppa("BC", "priority = 2") + &ppa("CD", rest);
+        let study = try_run(&terms).expect("it runs");
+        let warnings = study.assess().expect("assessed").warnings();
+        assert_eq!(warnings.len(), count, "{rest}: {warnings:?}");
+        assert!(
+            warnings
+                .iter()
+                .all(|warning| warning.contains("deliver nothing from C to D, because")),
+            "{warnings:?}"
+        );
     }
 }
 

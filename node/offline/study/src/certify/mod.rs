@@ -2,6 +2,7 @@
 //!
 //! The caller talks to the cluster (docs/study.md).
 
+pub(crate) mod firm_reason;
 mod group;
 pub(crate) mod layout;
 
@@ -19,6 +20,7 @@ use crate::table::{self, Column};
 use crate::trade::Inputs;
 use crate::trade::observation::observe;
 use crate::{Account, CommunityError, Error, Study, digest};
+use firm_reason::FirmReason;
 pub use group::{Comparison, Group};
 pub use layout::{SealFigures, Seals};
 
@@ -145,9 +147,32 @@ impl<'a> Certification<'a> {
             return Ok(false);
         }
         group.record.firm_agreements = true;
+        group.firm_reason = Some(FirmReason::OtherTurns);
         group.name();
         self.check_firm_deliveries()?;
         Ok(true)
+    }
+
+    /// Returns a note for each variant whose agreements the cluster doesn't compute, with the reason.
+    #[doc(hidden)]
+    pub fn firm_agreement_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for group in &self.groups {
+            let Some(reason) = group.firm_reason else {
+                continue;
+            };
+            for index in &group.record.variants {
+                let (variant, _) = &self.study.variants[*index];
+                // A variant without trading only uses the group's meters.
+                if !variant.community.ppa.is_empty() {
+                    notes.push(format!(
+                        "{}: the cluster didn't compute the PPAs, because {reason}. It booked the study's quantities as firm deliveries.",
+                        variant.name
+                    ));
+                }
+            }
+        }
+        notes
     }
 
     /// Adds the period's bills and orders to the results that [`Study::write`] has put into `folder`, and returns their manifest.

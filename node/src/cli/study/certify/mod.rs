@@ -22,7 +22,7 @@ use super::super::support::client;
 use super::super::support::program_name::{as_called, quoted};
 use super::super::table::thousands;
 use super::super::verify::results::CERTIFICATES;
-use super::super::{Failure, rules, totals};
+use super::super::{Failure, rules, text, totals};
 use proofs::Compared;
 use server::client::Client;
 use server::keys::identity;
@@ -62,11 +62,9 @@ impl Certify {
         if in_force == RULES {
             plan = Certification::new(study, epochs.clone())?;
         }
-        let mut has_turns = false;
         for index in 0..plan.groups().len() {
             let ages = group::open(&client, &plan.groups()[index]).await?;
             if plan.adapt_to_ages(index, &ages)? {
-                has_turns = true;
                 group::open(&client, &plan.groups()[index]).await?;
             }
         }
@@ -75,16 +73,20 @@ impl Certify {
         let time = describe_period(study, &epochs);
         let certified = certify(&client, &plan, (epochs, &time), out, &partial).await;
         let (compared, digest) = certified.inspect_err(|_| drop(std::fs::remove_file(&partial)))?;
+
+        let firm_notes = plan.firm_agreement_notes();
+        let claim = if firm_notes.is_empty() {
+            "The cluster reproduced"
+        } else {
+            "The cluster's seals match"
+        };
         outln!(
-            "\nCertified: {time}. The cluster reproduced the study's figures in all {} quantities: what members drew and fed in, and \
+            "\nCertified: {time}. {claim} the study's figures in all {} quantities: what members drew and fed in, and \
              what they delivered to each other. It has also sealed the digest of the manifest, {digest}.",
             thousands(compared.count.into())
         );
-        if has_turns {
-            outln!(
-                "Some agreements were booked as firm deliveries of the study's quantities: in this cluster, sellers with equal claims \
-                 would have taken other turns than in the tables."
-            );
+        for note in &firm_notes {
+            outln!("{}", text::printable(note));
         }
         outln!(
             "To check the results without the cluster: {}",

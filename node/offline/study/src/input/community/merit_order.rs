@@ -7,10 +7,22 @@ use super::terms::Ppa;
 
 impl Model {
     /// Whether any buyer has agreements with several sellers.
-    pub(crate) fn has_competing_sellers(&self) -> bool {
+    fn has_competing_sellers(&self) -> bool {
         let mut sellers = BTreeMap::new();
         self.physical_agreements()
             .any(|ppa| *sellers.entry(&ppa.buyer).or_insert(&ppa.seller) != &ppa.seller)
+    }
+
+    /// Whether any buyer has several sellers at one place in the merit order, so that they take turns.
+    pub(crate) fn has_tied_sellers(&self) -> bool {
+        let mut sellers = BTreeMap::new();
+        for (ppa, rank) in self.physical_agreements().zip(self.merit_order()) {
+            let first = sellers.entry((&ppa.buyer, rank)).or_insert(&ppa.seller);
+            if **first != ppa.seller {
+                return true;
+            }
+        }
+        false
     }
 
     /// Whether competing sellers of equal priority are served in the order of the file. Without `[operation]` they draw lots, which
@@ -26,7 +38,7 @@ impl Model {
 
     /// Returns the priorities of the agreements that deliver energy, renumbered from 1 without gaps. That leaves room for sharing
     /// behind them, whatever numbers the file uses.
-    pub(crate) fn priority_ranks(&self) -> Vec<usize> {
+    fn priority_ranks(&self) -> Vec<usize> {
         ranks(self.physical_agreements().map(Ppa::priority))
     }
 
