@@ -3,18 +3,21 @@
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
 //! repeats a scenario with other `settings`. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
-//! `sites` lets those agents read their meters and operate their batteries.
+//! `sites` lets those agents read their meters and operate their batteries. `parameters` fills the file's placeholders, and
+//! `compression` finds the runs that compressed time distorts.
 
 mod clients;
 mod clock;
 mod cluster;
 mod command;
+mod compression;
 mod costs;
 mod expect;
 mod fault_free_cache;
 mod figure;
 mod market;
 mod page;
+mod parameters;
 mod programs;
 mod read;
 mod run;

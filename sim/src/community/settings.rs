@@ -1,6 +1,5 @@
-//! The options that change a community's scenario for one run, and the parameters of its programs.
+//! The options that change a community's scenario for one run.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -55,40 +54,5 @@ pub(super) fn read_parameter(text: &str) -> Result<(String, String), String> {
             Ok((name.to_owned(), value.to_owned()))
         }
         _ => Err("expected a name, `=` and a value, such as `margin=0.02`".to_owned()),
-    }
-}
-
-/// Replaces each `{name}` of a parameter with its value. Other braces stay, also those in a value.
-pub(super) fn substitute(word: &str, parameters: &BTreeMap<&str, String>) -> String {
-    let mut parts = word.split('{');
-    let mut result = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        match part
-            .split_once('}')
-            .and_then(|(name, rest)| Some((parameters.get(name)?, rest)))
-        {
-            Some((value, rest)) => result.extend([value.as_str(), rest]),
-            None => result.extend(["{", part]),
-        }
-    }
-    result
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::support::rng::Rng;
-
-    #[test]
-    fn only_the_placeholders_of_parameters_are_replaced() {
-        let parameters = BTreeMap::from([("a", "{ä}".to_owned())]);
-        let (rng, parts) = (&mut Rng::new(1), ["{", "}", "a", "ä", "{a}", "="]);
-        for _ in 0..5_000 {
-            let word: String = (0..rng.within(0..=6)).map(|_| *rng.pick(&parts)).collect();
-            assert_eq!(substitute(&word, &parameters), word.replace("{a}", "{ä}"));
-            if let Ok((name, value)) = read_parameter(&word) {
-                assert_eq!(format!("{name}={value}"), word);
-            }
-        }
     }
 }

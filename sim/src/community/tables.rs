@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::costs::{Costs, MemberCosts};
 use super::market::comparison::{Both, Participation, Totals};
-use super::{Scenario, clock};
+use super::{Scenario, clock, compression};
 
 /// What follows the statement that the agents aren't repeatable.
 pub(super) const UNREPEATABLE_ADVICE: &str = "The effect of the faults is therefore unknown. \
@@ -101,7 +101,7 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
             (who, format!("{} {currency}", money(amount, currency)))
         })
     };
-    let traded = |n: usize| kwh(costs.quarters.iter().map(|quarter| quarter.traded_wh[n]).sum());
+    let [fault_free_kwh, first_kwh, final_kwh] = costs.traded_wh.map(kwh);
     let (who, late) = total(&|member| member.late_values.cast_signed());
     let mut lines = vec![match late {
         0 => "Every value was in its quarter-hour's first seal.".to_owned(),
@@ -123,15 +123,12 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
             .iter()
             .any(|member| member.first_seal != member.fault_free)
     {
-        let [(over, more), (under, less)] =
-            sides(|member| member.first_seal.amount - member.fault_free.amount);
+        let [(over, more), (under, less)] = sides(MemberCosts::first_seal_loss);
         lines.push(format!(
             "The first seals billed {over} {more} too much and {under} {less} too little."
         ));
         lines.push(format!(
-            "They show {} kWh traded among members, instead of {} kWh.",
-            traded(1),
-            traded(0)
+            "They show {first_kwh} kWh traded among members, instead of {fault_free_kwh} kWh."
         ));
     }
     let [(losers, lost), (winners, won)] = sides(MemberCosts::loss);
@@ -144,9 +141,24 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
         (None, true) if costs.has_fixed_trades => {
             "In the end, every bill equals the fault-free one, but faults can't touch the trades.".to_owned()
         }
+        (None, true) if costs.has_firm_agreements => {
+            "In the end, every bill equals the fault-free one, but faults can't touch the PPAs.".to_owned()
+        }
         (None, true) => "In the end, every bill equals the fault-free one.".to_owned(),
         (None, false) => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
     });
+    if costs.is_repeatable() && members.iter().any(|member| member.loss() != 0) {
+        let net_loss = money(members.iter().map(MemberCosts::loss).sum(), currency);
+        lines.push(format!(
+            "The community's net loss is {net_loss} {currency}. Its members traded {final_kwh} kWh, against {fault_free_kwh} kWh without faults."
+        ));
+    }
+    if costs.depends_on_quarter_hour {
+        lines.push(format!(
+            "The cluster lost its majority or sealed late, so this result depends on `quarter_hour`. {}",
+            compression::ADVICE
+        ));
+    }
     lines.extend(unserved_summary(costs));
     let longest = members.iter().map(|member| member.longest_wait_s).max();
     lines.push(format!(
@@ -394,6 +406,14 @@ pub(super) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String);
 
 const STAGES: [&str; 3] = ["fault_free", "first_seal", "final"];
 
+/// Returns the cells of the energy that members delivered to each other, by stage.
+pub(super) fn traded_cells(traded_wh: [i64; 3]) -> Row {
+    let stages = STAGES.iter().zip(traded_wh);
+    stages
+        .map(|(stage, wh)| cell(&format!("{stage}_traded_wh"), wh))
+        .collect()
+}
+
 pub(super) fn member_row(member: &MemberCosts) -> Row {
     let mut row = vec![
         cell("member", study::spreadsheet_text(&member.name)),
@@ -442,8 +462,7 @@ fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
             cell("first_sealed", &quarter.first_sealed),
             cell("last_sealed", &quarter.last_sealed),
         ];
-        let traded = STAGES.iter().zip(quarter.traded_wh);
-        row.extend(traded.map(|(stage, wh)| cell(&format!("{stage}_traded_wh"), wh)));
+        row.extend(traded_cells(quarter.traded_wh));
         if let Some(auction) = &quarter.auction {
             row.extend(cells("volume_wh", auction.volume_wh));
             row.extend(cells(

@@ -19,7 +19,7 @@ pub struct ProgramSpec {
     /// Unique within the scenario.
     pub(super) name: String,
     /// The executable and its arguments. Never empty.
-    pub(super) command: Vec<String>,
+    pub(crate) command: Vec<String>,
     /// The absolute path of its working directory.
     pub(super) directory: PathBuf,
     /// The node whose side of a partition it shares.

@@ -1,6 +1,7 @@
 //! Tests scenarios with a community through the built binary, on four houses of the example and about an hour.
 
 mod market;
+mod outages;
 mod results;
 
 use std::path::{Path, PathBuf};
@@ -118,14 +119,15 @@ fn json(value: impl serde::Serialize) -> Value {
 
 #[test]
 fn a_partition_distorts_the_first_bills_and_corrections_restore_them() {
-    let folder = Folder::with(&format!("{SCENARIO}{PARTITION}"));
+    // The member misses the seals at 12:30 and 12:45, and has time to retry before the next.
+    let folder = Folder::with(&format!("{SCENARIO}{PARTITION}").replace("12:55", "12:46"));
     let members = folder.members("--json --out first");
     let late = members[0]["late_values"].as_u64().unwrap();
-    assert!((1..=2).contains(&late), "{late}");
+    assert_eq!(late, 2);
     assert_eq!(column(&members, "late_values"), json([late, 0, 0, 0]));
     let waits = [0, 1].map(|n| members[n]["longest_wait_s"].as_u64().unwrap());
     assert!(
-        waits[0] >= 40 * 60 && (15 * 60..waits[0]).contains(&waits[1]),
+        waits[0] >= 31 * 60 && (15 * 60..waits[0]).contains(&waits[1]),
         "{waits:?}"
     );
     let fault_free = json(folder.study());

@@ -11,13 +11,13 @@ type Row = BTreeMap<String, String>;
 const PROGRAM: &str = "[parameters]\nsize = 1
 [[program]]\nmember = 'House_12'\ncommand = ['sh', '-c', 'echo {size} >> runs.txt']\n";
 
-fn table(folder: &Folder, name: &str) -> Vec<Row> {
+pub(super) fn table(folder: &Folder, name: &str) -> Vec<Row> {
     let mut reader = csv::Reader::from_path(folder.path(name)).expect(name);
     reader.deserialize::<Row>().map(Result::unwrap).collect()
 }
 
 /// Returns a column of the rows that have the given cells.
-fn numbers(rows: &[Row], cells: &[(&str, &str)], column: &str) -> Vec<f64> {
+pub(super) fn numbers(rows: &[Row], cells: &[(&str, &str)], column: &str) -> Vec<f64> {
     let rows = rows
         .iter()
         .filter(|row| cells.iter().all(|(name, value)| row[*name] == *value));
@@ -68,6 +68,12 @@ fn gate_seeds_draw_other_bids_and_give_each_member_an_interval() {
     assert_eq!(
         numbers(&runs, &[("fault_minutes", "0")], "lost_welfare"),
         [0.0; 2]
+    );
+
+    // This market keeps nothing and has no batteries, so the members bear all the lost welfare.
+    assert_eq!(
+        numbers(&runs, &[], "net_loss"),
+        numbers(&runs, &[], "lost_welfare")
     );
 
     // The last run has the file's fault and bids. Here it computes its own fault-free run.
@@ -315,11 +321,7 @@ fn settings_that_cannot_take_effect_are_refused_before_any_run() {
             "expected 1 to 10000",
         ),
         (PROGRAM, "sweep --fault-length 5m", "needs a [[fault]]"),
-        (
-            "[parameters]\nsize = 1",
-            "scenario",
-            "noon.toml:14: no program uses",
-        ),
+        ("[parameters]\nsize = 1", "scenario", "noon.toml:14: nothing uses"),
     ] {
         let folder = folder(rest);
         let error = folder.sim(&format!("{command} noon.toml"), 2);

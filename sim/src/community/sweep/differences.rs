@@ -8,6 +8,7 @@ use std::io;
 
 use super::grid::{Axis, Coordinate};
 use super::results::{self, Sample};
+use super::statistics::Estimate;
 use crate::community::tables::{self, Column, Row, cell};
 
 /// A point, and the one that is subtracted from it.
@@ -53,6 +54,12 @@ fn subtract(values: &[Option<f64>], baseline: &[Option<f64>]) -> Vec<Option<f64>
 }
 
 impl Pair<'_> {
+    /// Estimates the mean difference in a column of sweep.csv.
+    fn estimate(&self, column: &str) -> Option<Estimate> {
+        let differences = subtract(&self.sample.column(column), &self.baseline.column(column));
+        self.sample.estimate_of(&differences)
+    }
+
     fn rows(&self) -> Vec<Row> {
         let (mut key, (column, value)) = (self.sample.settings(), results::setting(&self.setting));
         key.extend([cell("setting", column), cell("baseline", value)]);
@@ -71,13 +78,14 @@ pub(super) fn csv(pairs: &[Pair]) -> io::Result<Vec<u8>> {
     tables::csv(pairs.iter().flat_map(Pair::rows))
 }
 
-/// Returns the terminal's table of the pairs that differ in their variant, if there are any.
-pub(super) fn variant_columns(pairs: &[Pair]) -> Option<Vec<Column>> {
-    let pairs = Vec::from_iter(pairs.iter().filter(|pair| pair.setting.axis == Axis::Variant));
+/// Returns the terminal's table of the pairs that differ along an axis, if there are any.
+pub(super) fn columns(pairs: &[Pair], axis: Axis) -> Option<Vec<Column>> {
+    let pairs = Vec::from_iter(pairs.iter().filter(|pair| pair.setting.axis == axis));
     let costs = &pairs.first()?.sample.runs[0].costs;
     let mut columns = results::setting_columns(&Vec::from_iter(pairs.iter().map(|pair| pair.sample.point)));
     let baselines = pairs.iter().map(|pair| pair.setting.argument.clone());
-    columns.insert(1, (String::new(), "minus", baselines.collect()));
+    let varied = columns.iter().rposition(|(_, name, _)| *name == axis.option())?;
+    columns.insert(varied + 1, (String::new(), "minus", baselines.collect()));
     let figures = match costs.market {
         Some(_) => [
             ("welfare", "fault-free", "fault_free_welfare"),
@@ -89,18 +97,21 @@ pub(super) fn variant_columns(pairs: &[Pair]) -> Option<Vec<Column>> {
         ],
     };
     for (group, name, figure) in figures {
-        let estimates = pairs.iter().map(|Pair { sample, baseline, .. }| {
-            sample.estimate_of(&subtract(&sample.column(figure), &baseline.column(figure)))
-        });
+        let estimates = pairs.iter().map(|pair| pair.estimate(figure));
         columns.push(results::money_column(group, name, &costs.currency, estimates));
     }
+    let has_auction = pairs
+        .iter()
+        .any(|pair| pair.sample.has_auction() || pair.baseline.has_auction());
+    columns.extend(results::trade_columns(&costs.currency, has_auction, |figure| {
+        pairs.iter().map(|pair| pair.estimate(figure)).collect()
+    }));
     for (name, figure) in results::UNSERVED
         .into_iter()
         .filter(|_| costs.has_unserved_column())
     {
-        let cells = pairs.iter().map(|Pair { sample, baseline, .. }| {
-            let estimate = sample.estimate_of(&subtract(&sample.column(figure), &baseline.column(figure)));
-            estimate.map_or("unknown".to_owned(), |estimate| {
+        let cells = pairs.iter().map(|pair| {
+            pair.estimate(figure).map_or("unknown".to_owned(), |estimate| {
                 results::fixed(estimate.mean / 1e3, 2)
             })
         });

@@ -151,6 +151,8 @@ pub(super) struct Point {
     pub(super) settings: Settings,
     /// Whether each seed also replaces that of the study's random bids.
     pub(super) reseeds_bids: bool,
+    /// The programs' commands, with the values of their parameters.
+    pub(super) commands: Vec<Vec<String>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

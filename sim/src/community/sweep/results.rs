@@ -16,6 +16,8 @@ use crate::community::tables::{self, Column, Row, cell, cells, exact};
 pub(super) struct Costs {
     pub(super) currency: String,
     has_auction: bool,
+    pub(super) depends_on_quarter_hour: bool,
+    traded_wh: [i64; 3],
     pub(super) market: Option<Totals>,
     members: Vec<MemberCosts>,
 }
@@ -161,6 +163,17 @@ impl Sample<'_> {
             }
         }
         row.extend(run.day());
+
+        let net = |loss: fn(&MemberCosts) -> i64| exact(run.costs.members.iter().map(loss).sum());
+        row.extend(tables::traded_cells(run.costs.traded_wh));
+        row.extend([
+            self.effect("first_seal_net_loss", net(MemberCosts::first_seal_loss)),
+            self.effect("net_loss", net(MemberCosts::loss)),
+            cell(
+                "depends_on_quarter_hour",
+                u8::from(run.costs.depends_on_quarter_hour),
+            ),
+        ]);
         row
     }
 
@@ -301,7 +314,13 @@ pub(super) fn money_column(
     currency: &str,
     estimates: impl Iterator<Item = Option<Estimate>>,
 ) -> Column {
-    let amount = |value| fixed(value, billing::currency::decimals(currency));
+    let cells = interval_cells(estimates, 1.0, billing::currency::decimals(currency));
+    (format!("{group}, {currency}"), name, cells)
+}
+
+/// Formats means with their confidence intervals, in multiples of `unit`.
+fn interval_cells(estimates: impl Iterator<Item = Option<Estimate>>, unit: f64, places: u32) -> Vec<String> {
+    let amount = |value: f64| fixed(value / unit, places);
     let cells = estimates.map(|estimate| match estimate {
         None => "unknown".to_owned(),
         Some(Estimate {
@@ -313,10 +332,36 @@ pub(super) fn money_column(
             ..
         }) => format!("{} ± {}", amount(mean), amount(margin)),
     });
-    (format!("{group}, {currency}"), name, cells.collect())
+    cells.collect()
 }
 
-/// Returns the terminal's table, with a row for each point. To keep it narrow, only money has its confidence interval.
+/// Returns the terminal's columns of the traded energy and the net loss. `estimates` gives a figure's estimate for each row.
+pub(super) fn trade_columns(
+    currency: &str,
+    has_auction: bool,
+    estimates: impl Fn(&str) -> Vec<Option<Estimate>>,
+) -> Vec<Column> {
+    let traded = |name: &'static str, figure: &str| {
+        let cells = interval_cells(estimates(figure).into_iter(), 1e3, 2);
+        ("traded, kWh".to_owned(), name, cells)
+    };
+    let net_loss = |name: &'static str, figure: &str| {
+        money_column("net loss", name, currency, estimates(figure).into_iter())
+    };
+
+    let mut columns = vec![
+        traded("first seal", "first_seal_traded_wh"),
+        traded("final", "final_traded_wh"),
+        net_loss("first seal", "first_seal_net_loss"),
+    ];
+    // Without an auction, the corrections undo every loss.
+    if has_auction {
+        columns.push(net_loss("final", "net_loss"));
+    }
+    columns
+}
+
+/// Returns the terminal's table, with a row for each point. To keep it narrow, only money and trade have confidence intervals.
 pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
     let column = |group: &str, name: &'static str, cell: &dyn Fn(&Sample) -> Option<String>| -> Column {
         let cells = samples
@@ -340,6 +385,9 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
     columns.extend(has_auction.then(|| mean("missed", "bids", "missed_bids", 1.0, 1)));
     columns.push(money("bills", "corrected", "corrected"));
     columns.extend(has_auction.then(|| money("bills", "changed for good", "changed_for_good")));
+    columns.extend(trade_columns(&costs.currency, has_auction, |figure| {
+        samples.iter().map(|sample| sample.estimate(figure)).collect()
+    }));
     columns.push(mean(wait, "mean", "mean_certificate_s", 60.0, 0));
     columns.push(column(wait, "longest", &|sample| {
         let members = sample.runs.iter().flat_map(|run| &run.costs.members);

@@ -1,0 +1,269 @@
+//! Puts the values of a scenario's `[parameters]` into its faults and its programs' commands.
+//!
+//! It works on the parsed TOML, so a value can't change the file's structure, and errors keep their lines.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue, Deserializer};
+
+/// The keys of a fault that take numbers. TOML allows a placeholder only in a string.
+const NODE_KEYS: [&str; 5] = ["node", "nodes", "other", "from", "to"];
+
+/// By the parameter's name.
+type Values = BTreeMap<String, String>;
+
+#[derive(Deserialize)]
+struct Defaults {
+    #[serde(default)]
+    parameters: BTreeMap<String, Spanned<toml::Value>>,
+}
+
+/// Each `byte` is an offset in the file.
+#[derive(Debug)]
+pub(super) enum Error {
+    Toml(toml::de::Error),
+    Unknown { name: String, byte: usize },
+    GivenTwice { name: String },
+    InvalidName { name: String, byte: usize },
+    InvalidDefault { byte: usize },
+    Unused { name: String, byte: usize },
+}
+
+impl Error {
+    pub(super) fn byte(&self) -> usize {
+        match self {
+            Self::Toml(error) => error.span().map_or(0, |span| span.start),
+            Self::GivenTwice { .. } => 0,
+            Self::Unknown { byte, .. }
+            | Self::InvalidName { byte, .. }
+            | Self::InvalidDefault { byte }
+            | Self::Unused { byte, .. } => *byte,
+        }
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Toml(error) => f.write_str(error.message()),
+            Self::Unknown { name, .. } => write!(
+                f,
+                "unknown parameter {name:?}; give it a default value in [parameters]"
+            ),
+            Self::GivenTwice { name } => write!(f, "--parameter sets {name:?} twice; remove one"),
+            Self::InvalidName { name, .. } => {
+                write!(f, "invalid name {name:?}; expected letters, digits, `_` and `-`")
+            }
+            Self::InvalidDefault { .. } => {
+                f.write_str("expected one number, string or boolean; `sweep --parameter` takes a list")
+            }
+            Self::Unused { name, .. } => write!(
+                f,
+                "nothing uses this parameter; add \"{{{name}}}\" to a [[fault]] or a `command`"
+            ),
+        }
+    }
+}
+
+/// Parses a scenario with its placeholders replaced. The `given` values replace the defaults.
+pub(super) fn parse<T: DeserializeOwned>(text: &str, given: &[(String, String)]) -> Result<T, Error> {
+    let defaults: Defaults = toml::from_str(text).map_err(Error::Toml)?;
+    let values = defaults.values(given)?;
+
+    let mut document = DeTable::parse(text).map_err(Error::Toml)?;
+    let mut substitution = Substitution {
+        values: &values,
+        used: BTreeSet::new(),
+    };
+    substitution.in_document(document.get_mut())?;
+    let file = T::deserialize(Deserializer::from(document)).map_err(Error::Toml)?;
+
+    for (name, default) in defaults.parameters {
+        if !substitution.used.contains(&name) {
+            let byte = default.span().start;
+            return Err(Error::Unused { name, byte });
+        }
+    }
+    Ok(file)
+}
+
+impl Defaults {
+    fn values(&self, given: &[(String, String)]) -> Result<Values, Error> {
+        let mut values = Values::new();
+        for (name, value) in given.iter().cloned() {
+            if !self.parameters.contains_key(&name) {
+                return Err(Error::Unknown { name, byte: 0 });
+            }
+            if values.insert(name.clone(), value).is_some() {
+                return Err(Error::GivenTwice { name });
+            }
+        }
+
+        for (name, default) in &self.parameters {
+            let name = name.clone();
+            let byte = default.span().start;
+            if !name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)) {
+                return Err(Error::InvalidName { name, byte });
+            }
+            let text = match default.get_ref() {
+                toml::Value::String(text) => text.clone(),
+                value @ (toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_)) => {
+                    value.to_string()
+                }
+                _ => return Err(Error::InvalidDefault { byte }),
+            };
+            values.entry(name).or_insert(text);
+        }
+        Ok(values)
+    }
+}
+
+struct Substitution<'a> {
+    values: &'a Values,
+    /// The names in the placeholders so far.
+    used: BTreeSet<String>,
+}
+
+impl<'a> Substitution<'a> {
+    fn in_document(&mut self, document: &mut DeTable<'a>) -> Result<(), Error> {
+        for fault in tables(document, "fault") {
+            for (key, value) in fault.iter_mut() {
+                for item in items(value) {
+                    self.in_fault(key.get_ref(), item)?;
+                }
+            }
+        }
+
+        for program in tables(document, "program") {
+            for word in program.get_mut("command").into_iter().flat_map(items) {
+                self.in_string(word.get_mut());
+            }
+        }
+        Ok(())
+    }
+
+    fn in_fault(&mut self, key: &str, value: &mut Spanned<DeValue<'a>>) -> Result<(), Error> {
+        let Some(text) = value.get_ref().as_str() else {
+            return Ok(());
+        };
+        // Unlike a command, a fault has no other use for braces.
+        if let Some(name) = placeholders(text).find(|name| !self.values.contains_key(*name)) {
+            return Err(Error::Unknown {
+                name: name.to_owned(),
+                byte: value.span().start,
+            });
+        }
+
+        let integer = self.integer(text);
+        self.in_string(value.get_mut());
+        if let Some(integer) = integer
+            && NODE_KEYS.contains(&key)
+        {
+            *value.get_mut() = integer;
+        }
+        Ok(())
+    }
+
+    fn in_string(&mut self, value: &mut DeValue<'a>) {
+        if let DeValue::String(text) = value {
+            self.used.extend(placeholders(text).map(str::to_owned));
+            *text = substitute(text, self.values).into();
+        }
+    }
+
+    /// Returns the value of a text that is only a placeholder, if that value is an integer.
+    fn integer(&self, text: &str) -> Option<DeValue<'a>> {
+        let name = text.strip_prefix('{')?.strip_suffix('}')?;
+        let value = DeValue::parse(self.values.get(name)?).ok()?.into_inner();
+        value.is_integer().then_some(value)
+    }
+}
+
+/// Returns the items of an array, or else the value itself.
+fn items<'v, 'a>(value: &'v mut Spanned<DeValue<'a>>) -> Vec<&'v mut Spanned<DeValue<'a>>> {
+    if !value.get_ref().is_array() {
+        return vec![value];
+    }
+    match value.get_mut() {
+        DeValue::Array(array) => array.iter_mut().collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the tables under a key. Deserializing reports whatever else is there.
+fn tables<'v, 'a>(document: &'v mut DeTable<'a>, key: &str) -> Vec<&'v mut DeTable<'a>> {
+    let mut tables = Vec::new();
+    for item in document.get_mut(key).into_iter().flat_map(items) {
+        if let DeValue::Table(table) = item.get_mut() {
+            tables.push(table);
+        }
+    }
+    tables
+}
+
+/// Returns the names between braces.
+fn placeholders(text: &str) -> impl Iterator<Item = &str> {
+    let parts = text.split('{').skip(1);
+    parts
+        .filter_map(|part| part.split_once('}'))
+        .map(|(name, _)| name)
+}
+
+/// Replaces each `{name}` of a parameter with its value. Other braces stay, also those in a value.
+fn substitute(word: &str, parameters: &Values) -> String {
+    let mut parts = word.split('{');
+    let mut result = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        match part
+            .split_once('}')
+            .and_then(|(name, rest)| Some((parameters.get(name)?, rest)))
+        {
+            Some((value, rest)) => result.extend([value.as_str(), rest]),
+            None => result.extend(["{", part]),
+        }
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::community::settings::read_parameter;
+    use crate::support::rng::Rng;
+
+    #[test]
+    fn only_the_placeholders_of_parameters_are_replaced() {
+        let parameters = BTreeMap::from([("a".to_owned(), "{ä}".to_owned())]);
+        let (rng, parts) = (&mut Rng::new(1), ["{", "}", "a", "ä", "{a}", "="]);
+        for _ in 0..5_000 {
+            let word: String = (0..rng.within(0..=6)).map(|_| *rng.pick(&parts)).collect();
+            assert_eq!(substitute(&word, &parameters), word.replace("{a}", "{ä}"));
+            if let Ok((name, value)) = read_parameter(&word) {
+                assert_eq!(format!("{name}={value}"), word);
+            }
+        }
+    }
+
+    #[test]
+    fn any_value_stays_one_value_and_is_a_number_only_as_a_node() {
+        let text = "title = '{a}'\nparameters = { a = 0 }\nfault = [{ nodes = [9, '{a}'], by = '{a}' }]";
+        let parts = ["1", "7", "\"", "'", "]", "[", ",", "{a}", "\nb = ", "leader", "ä"];
+        let rng = &mut Rng::new(1);
+        for _ in 0..300 {
+            let value: String = (0..rng.within(1..=3)).map(|_| *rng.pick(&parts)).collect();
+            let node = value.parse::<u64>().map_or_else(|_| json!(value), |id| json!(id));
+
+            let parsed: Value = parse(text, &[("a".to_owned(), value.clone())]).unwrap();
+            assert_eq!(
+                parsed,
+                json!({"title": "{a}", "parameters": {"a": 0}, "fault": [{"nodes": [9, node], "by": value}]})
+            );
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! What a partition does to ranked PPAs, and what compressed time does to that result.
+
+use std::fmt::Write as _;
+
+use serde_json::json;
+
+use super::market::costs;
+use super::results::{numbers, table};
+use super::{Folder, column};
+
+const COMMUNITY: &str = "name = 'Hollow'
+time_zone = 'UTC'
+files = [{ path = 'values.csv' }]
+tariff = [{ name = 'plain', buy = '30 ct', sell = '8 ct' }]
+member = [{ name = 'Weir' }, { name = 'Roof' }, { name = 'Mill' }]
+ppa = [{ seller = 'Weir', buyer = 'Mill', price = '12 ct' }, { seller = 'Roof', buyer = 'Mill', price = '20 ct' }]
+operation = { from = '2025-08-11' }
+";
+
+/// The partition ends three minutes after the first seal is due, so only that seal lacks values.
+const SCENARIO: &str = "title = 'Cut off'
+nodes = 3
+parameters = { cut = 1, end = '12:33' }
+community = { file = 'community.toml', day = 2025-08-11, hours = '12:00 to 12:45', quarter_hour = '2s' }
+[[fault]]
+at = '12:05 to {end}'
+do = 'partition'
+nodes = ['{cut}']
+";
+
+/// In each quarter-hour, the mill on node 3 needs 1,000 Wh. The weir on node 1 has 900 Wh. The roof has 900 Wh, and 800 Wh a day later.
+fn hollow(scenario: &str) -> Folder {
+    let mut values = "meter,start,consumption (Wh),production (Wh)\n".to_owned();
+    for (day, roof) in [(11, 900), (12, 800)] {
+        for quarter in 0..96 {
+            let start = format!("2025-08-{day}T{:02}:{:02}:00Z", quarter / 4, quarter % 4 * 15);
+            writeln!(
+                values,
+                "Weir,{start},0,900\nRoof,{start},0,{roof}\nMill,{start},1000,0"
+            )
+            .unwrap();
+        }
+    }
+
+    let folder = Folder::with(scenario);
+    folder.write("community.toml", COMMUNITY);
+    folder.write("values.csv", &values);
+    folder
+}
+
+#[test]
+fn the_second_seller_steps_in_whatever_the_compression() {
+    for quarter_hour in ["2s", "5s"] {
+        let costs = costs(&hollow(&SCENARIO.replace("2s", quarter_hour)), "");
+        let members = costs["members"].as_array().unwrap();
+        assert_eq!(column(members, "late_values"), json!([1, 0, 0]));
+        assert_eq!(members[1]["first_seal"]["sold"], 900 + 2 * 100);
+        assert_eq!(members[1]["corrected"]["sold"], 3 * 100);
+        assert_eq!(costs["depends_on_quarter_hour"], false);
+
+        let quarters = costs["quarters"].as_array().unwrap();
+        assert_eq!(quarters[0]["first_sealed"], "12:30");
+        assert_eq!(quarters[2]["first_sealed"], "13:00");
+    }
+}
+
+#[test]
+fn firm_ppas_and_a_lost_majority_are_announced() {
+    // The majority is back before any seal is due.
+    let folder = hollow(
+        &SCENARIO
+            .replace("partition", "power-cut")
+            .replace("['{cut}']", "['{cut}', 2]"),
+    );
+    folder.write(
+        "community.toml",
+        &COMMUNITY.replace("'12 ct'", "'12 ct', share = '50 %'"),
+    );
+
+    for command in ["scenario", "sweep"] {
+        let output = folder.sim(&format!("{command} noon.toml --parameter end=12:15"), 0);
+        assert!(
+            output.contains("as agreed: faults can't touch the PPAs, because a PPA has a `share`"),
+            "{output}"
+        );
+        assert!(output.contains("lost its majority"), "{output}");
+    }
+    let page = folder.read("noon-results/report.html");
+    assert!(page.contains("touch the PPAs") && page.contains("lost its majority"));
+    assert_eq!(
+        table(&folder, "noon-sweep/sweep.csv")[0]["depends_on_quarter_hour"],
+        "1"
+    );
+}
+
+#[test]
+fn a_sweep_pairs_cutting_off_the_seller_with_cutting_off_the_buyer() {
+    let folder = hollow(SCENARIO);
+    let output = folder.sim(
+        "sweep noon.toml --parameter cut=1,3 --day 2025-08-11..2025-08-12 --out out",
+        0,
+    );
+    assert!(
+        !output.contains("quarter_hour") && !output.contains("can't touch"),
+        "{output}"
+    );
+
+    let runs = table(&folder, "out/sweep.csv");
+    assert_eq!(
+        numbers(&runs, &[], "first_seal_traded_wh"),
+        [2_900.0, 2_800.0, 2_000.0, 2_000.0]
+    );
+    assert_eq!(numbers(&runs, &[], "final_traded_wh"), [3_000.0; 4]);
+    // Without the weir, 800 Wh less are fed in at 8 ct, and 100 Wh are bought at 30 ct; a day later, 700 and 200 Wh.
+    // Without the mill, 1,000 Wh more are fed in.
+    assert_eq!(
+        numbers(&runs, &[], "first_seal_net_loss"),
+        [0.094, 0.116, -0.08, -0.08]
+    );
+    assert_eq!(numbers(&runs, &[], "net_loss"), [0.0; 4]);
+
+    // The days' differences are -900 and -800 Wh, so the margin is 12.706 times 50 Wh.
+    let differences = table(&folder, "out/differences.csv");
+    let cells = [("setting", "parameter_cut"), ("figure", "first_seal_traded_wh")];
+    assert_eq!(numbers(&differences, &cells, "mean"), [-850.0]);
+    assert!(output.contains("-0.85 ± 0.64"), "{output}");
+}
+
+#[test]
+fn a_fault_with_an_invalid_parameter_is_refused_before_any_run() {
+    for (placeholder, values, message) in [
+        ("{cut}", "1,4", "noon.toml:5: "),
+        (
+            "{cut}",
+            "1,Mill",
+            "noon.toml:8: invalid value: string \"Mill\", expected a node id",
+        ),
+        ("{node}", "1", "noon.toml:8: unknown parameter \"node\""),
+    ] {
+        let folder = hollow(&SCENARIO.replace("{cut}", placeholder));
+        let error = folder.sim(&format!("sweep noon.toml --parameter cut={values}"), 2);
+        assert!(error.contains(message), "{error}");
+        assert!(!folder.path("noon-sweep").exists());
+    }
+}
