@@ -163,12 +163,10 @@ impl Command {
                 !args.json
                     && matches!(&args.files[..], [name] if Source::find(name).is_ok_and(|source| community::is_scenario(&source.file)))
             }
-            Self::Explore(_)
-            | Self::Exhaust(_)
-            | Self::Shrink(_)
-            | Self::Sweep { .. }
-            | Self::Bench(_)
-            | Self::Chaos(_) => true,
+            Self::Explore(_) | Self::Exhaust(_) | Self::Shrink(_) | Self::Sweep { .. } | Self::Bench(_) => {
+                true
+            }
+            Self::Chaos(options) => options.file.is_none(),
             // `mutants` builds an optimised simulator for its runs.
             Self::Raft(_) | Self::Replay(_) | Self::Mutants(_) => false,
         }
@@ -203,7 +201,7 @@ fn execute(command: Command) -> std::io::Result<bool> {
         Command::Scenario { args, options } => {
             args.run(|given| commands::scenario_with(&given.args, &options, &given.settings, given.detail()))
         }
-        Command::Sweep { args, grid } => community::sweep::run_grid(&args, &grid),
+        Command::Sweep { args, grid } => commands::sweep(args, &grid),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),
         Command::Chaos(options) => chaos::main(&options),

@@ -157,12 +157,17 @@ impl Source {
         Ok(Source { file, folder })
     }
 
+    /// Like [`Source::find`], for a scenario that is about to run.
+    pub(crate) fn open(name: &Path) -> io::Result<Source> {
+        Source::find(name).inspect(Source::warn_of_copy)
+    }
+
     pub(crate) fn is_built_in(&self) -> bool {
         self.folder.is_some()
     }
 
     /// Warns if this is an example of which the working directory has a copy, because the user may have edited that.
-    pub(crate) fn warn_of_copy(&self) {
+    fn warn_of_copy(&self) {
         let copy = self
             .folder
             .as_ref()

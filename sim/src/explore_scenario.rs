@@ -12,8 +12,10 @@ use serde::Serialize;
 use serde_json::json;
 use server::outln;
 
+use crate::case::settings::{self, NodeSettings};
 use crate::case::{Expect, RunSpec};
 use crate::community;
+use crate::examples::Source;
 use crate::support::availability::Worst;
 use crate::support::child::{self, CaseOutcome};
 use crate::support::program;
@@ -25,7 +27,7 @@ const EXPECTATION: &str = "expectation";
 /// Arguments of `sim explore`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Arguments {
-    /// A scenario file. Without one, each seed generates its own faults.
+    /// A scenario file or a built-in example. Without one, each seed generates its own faults.
     #[arg(conflicts_with_all = ["virtual_s", "disasters", "parties"])]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
@@ -151,10 +153,11 @@ fn load(file: &Path, nodes: Option<u64>) -> io::Result<RunSpec> {
 
 /// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes to standard error.
 pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
-    let case = load(file, args.nodes)?;
+    let source = Source::open(file)?;
+    let case = load(&source.file, args.nodes)?;
     // The child processes' own announcements are not shown.
     case.programs.iter().for_each(crate::program::announce);
-    let (executable, path) = (std::env::current_exe()?, std::path::absolute(file)?);
+    let (executable, path) = (std::env::current_exe()?, std::path::absolute(&source.file)?);
     let nodes = args
         .nodes
         .map(|nodes| format!(" --nodes {nodes}"))
@@ -196,8 +199,16 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
             options(first.seed)
         ),
     };
-    let note = case.rules_note().filter(|_| !community::is_scenario(file));
-    let note = note.map(|note| note + "\n").unwrap_or_default();
+    let mut note = String::new();
+    if !community::is_scenario(&source.file) {
+        note.extend(case.rules_note().map(|note| note + "\n"));
+        if case.settings == NodeSettings::Drawn {
+            note += &format!(
+                "Each seed chose its own settings for the nodes, which `replay` lists. {}\n",
+                settings::ADVICE
+            );
+        }
+    }
     outln!("{}: {}\n{note}{summary}{verdict}", file.display(), case.title);
     Ok(summary.ok)
 }

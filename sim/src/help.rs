@@ -11,7 +11,7 @@ pub(crate) const GROUPS: [(&str, &[(&str, &str)]); 4] = [
         ("explore", "Run a scenario or random faults with many seeds"),
         ("run", "Run the random faults of one seed"),
         ("sweep", "Compare what faults cost a community, over seeds and settings"),
-        ("chaos", "Inject faults into real processes"),
+        ("chaos", "Run a scenario or random faults on real processes"),
     ]),
     ("Commands to examine a failure", &[
         ("shrink", "Reduce a failing scenario or seed to a regression test"),
@@ -31,7 +31,8 @@ const AFTER: &str = "\
 Exit codes: 0 passed · 1 failed · 2 invalid usage, or a missing or invalid file
 
 Try: gridseal-sim scenario ppa-partition    PPAs trade while the leader is cut off
-     gridseal-sim exhaust --nodes 3         the same in every partition of three nodes
+     gridseal-sim exhaust ppa-partition     the same in every partition of three nodes
+     gridseal-sim chaos ppa-partition       the same on real processes
      gridseal-sim --example                 more examples
 
 To run a real cluster, inject faults into it, or study a community, see `gridseal --help`.";

@@ -1,12 +1,13 @@
 //! A deterministic simulator: runs the production node code under faults in virtual time and checks its guarantees.
 //!
 //! Each module uses only those listed after it:
-//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, `help`, [`community`]: the command line, and scenarios in which a study's community trades.
-//! - [`tools`], [`chaos`]: seed exploration, shrinking, reports, and tests with real processes.
+//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, `help`, [`chaos`], [`community`]: the command line, real processes, and scenarios in which a study's community trades.
+//! - [`tools`]: seed exploration, shrinking and reports.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
 //! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
 //! - [`program`]: users' programs, which take part over HTTP.
 //! - [`workload`]: HTTP clients that record their requests and responses in a [`checkers::history`].
+//! - `trade`: a scenario's own meters, PPAs and changes.
 //! - [`mod@env`]: simulated hosts, disks, clocks and network.
 //! - [`faults`], [`support`]: the fault plan, seeded randomness and the trace.
 //!
@@ -37,4 +38,5 @@ pub mod mutants;
 pub mod program;
 pub mod support;
 pub mod tools;
+mod trade;
 pub mod workload;

@@ -9,6 +9,7 @@ mod folder;
 mod own_scenarios;
 mod programs;
 mod promises;
+mod random_trades;
 mod regression_files;
 mod scenarios;
 mod single_faults;

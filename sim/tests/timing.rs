@@ -31,6 +31,32 @@ fn a_run_that_passes_without_writes_says_so() {
 }
 
 #[test]
+fn a_cut_off_follower_is_no_outage_and_drawn_settings_are_reported() {
+    let faults = "fault = [{ at = '1s', do = 'transfer', node = 1 }, { at = '2500ms', do = 'partition', nodes = [3] }]";
+    let scenario = format!("{PROBES}duration = '6s'\nexpect = ['writes resume within 100ms']\n{faults}");
+    let result = Folder::with(&[("s.toml", &scenario)]).json("scenario s.toml", 0);
+
+    let availability = &result["availability"];
+    assert!(
+        availability["longest_outage"]["from_ms"]
+            .as_u64()
+            .expect("a wait")
+            < 2_500,
+        "{availability}"
+    );
+    assert_eq!(availability["longest_cut_off_wait"]["node"], 3);
+
+    let timeout = json!({"key": "timing.request_ms", "value": 1_000, "default": 10_000});
+    assert!(
+        result["drawn_settings"]
+            .as_array()
+            .expect("a list")
+            .contains(&timeout),
+        "{result}"
+    );
+}
+
+#[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_longer_election_timeout_lengthens_the_outage_and_the_page_has_a_file_that_repeats_it() {
     let fault = "fault = [{ at = '7500ms', do = 'pause', node = 'leader', for = '8s' }]";

@@ -1,4 +1,4 @@
-//! The probes trade in merit order, and the reports say whether the nodes agree on those trades.
+//! A scenario's own PPAs and those of the probes trade in merit order, and the reports say whether the nodes agree on those trades.
 
 use serde_json::{Value, json};
 
@@ -11,18 +11,40 @@ fn number(value: &Value) -> i64 {
 #[test]
 fn the_example_trades_in_merit_order_and_the_cut_off_leader_catches_up() {
     let folder = Folder::with(&[]);
-    let result = folder.json("scenario ppa-partition --log events.log", 0);
+    let result = folder.json("scenario ppa-partition --log events.log --html run.html", 0);
     let (agreement, fault) = (&result["agreement"], &result["agreement"]["faults"][0]);
     assert_eq!(
         (&result["file"], &result["nodes_agree"]),
         (&json!("ppa-partition"), &json!(true))
     );
 
-    let [first, second] = [0, 1].map(|place| &agreement["ppas"][place]);
-    assert_eq!([&first["buyer"], &second["buyer"]], ["laundry", "bakery"]);
-    let [first, second] = [first, second].map(|ppa| number(&ppa["delivered_wh"]));
-    assert!(first > 0 && first * 300 == second * 700, "{agreement}");
-    assert_eq!(number(&agreement["deliveries_compared"]), 2 * first / 700);
+    let trade = &result["trade"];
+    assert_eq!(
+        trade["bills"],
+        json!({"roof": -1_220_000, "laundry": 860_000, "bakery": 360_000})
+    );
+    // In epoch 5, the bakery first got all it needed, because the laundry's value and its new price were waiting at node 1.
+    let correction = &trade["corrections"][1];
+    assert_eq!(correction["epoch"], 5);
+    assert_eq!(
+        correction["first"],
+        json!([{"wh": 0, "amount": 0}, {"wh": 700, "amount": 105_000}])
+    );
+    assert_eq!(
+        correction["corrected"],
+        json!([{"wh": 700, "amount": 168_000}, {"wh": 300, "amount": 45_000}])
+    );
+
+    let availability = &result["availability"];
+    assert!(
+        number(&availability["longest_outage"]["ms"]) < 1_000,
+        "{availability}"
+    );
+    assert!(
+        number(&availability["longest_cut_off_wait"]["ms"]) > 5_800,
+        "{availability}"
+    );
+    assert_eq!(result["drawn_settings"], json!([]));
 
     let delivered = |moment: &Value| ["1", "2", "3"].map(|node| number(&moment[node]["delivered_wh"]));
     let [before, during, after] = ["before", "during", "after"].map(|moment| delivered(&fault[moment]));
@@ -32,8 +54,74 @@ fn the_example_trades_in_merit_order_and_the_cut_off_leader_catches_up() {
         "{fault}"
     );
     assert!(after == [after[0]; 3] && after[0] >= during[1], "{fault}");
-    assert_eq!(delivered(&agreement["at_end"]), [first + second; 3]);
+    assert_eq!(delivered(&agreement["at_end"]), [6_400; 3]);
     assert_contains(&folder.read("events.log"), &["no majority answers"]);
+    assert_contains(
+        &folder.read("run.html"),
+        &[
+            ">n1 has 2.2 kWh<",
+            ">n2 and n3 have 5.4 kWh<",
+            "bake: the first seals delivered 2800 Wh for 0.42, which was corrected to 1600 Wh for 0.24",
+            "<details><summary><h2>Timeline",
+        ],
+    );
+}
+
+/// Delivers 500 Wh at 10 ct, 200 Wh at 10 ct, 200 Wh at 30 ct, and then nothing.
+const CHANGING: &str = "title = 't'\nnodes = 1\nduration = '5s'
+    meter = [{ name = 'pv', node = 1, wh = -900 }, { name = '<ann>', node = 1, wh = 600 }]
+    ppa = [{ id = 'sun', seller = 'pv', buyer = '<ann>', energy = '500Wh', price = '10ct' }]
+    change = [
+        { at = '4900ms', node = 1, from_epoch = 4, ppa = 'sun', end = true },
+        { at = '0s', node = 1, from_epoch = 2, ppa = 'sun', energy = '0.2kWh' },
+        { at = '0s', node = 1, from_epoch = 3, ppa = 'sun', price = '30ct' },
+    ]\n";
+
+#[test]
+fn changes_apply_from_their_epochs_and_a_wrong_amount_fails() {
+    let expect =
+        "expect = ['delivery from pv to <ann> is 0.9 kWh', 'bill of pv is -0.13', 'bill of <ann> is 0.14']";
+    let folder = Folder::with(&[("s.toml", &format!("{CHANGING}{expect}"))]);
+    assert_contains(
+        &folder.run("scenario s.toml --html run.html", 1),
+        &[
+            "✗ bill of <ann> is 0.14: 1 node billed 0.13",
+            "epoch 4 was first sealed before",
+            "FAILED: 2 of 3 expectations met",
+        ],
+    );
+
+    let page = folder.read("run.html");
+    assert!(page.contains("<details open><summary><h2>Timeline") && !page.contains("<ann>"));
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_exhaust_keeps_the_trade_and_its_expectations() {
+    let folder = Folder::with(&[(
+        "s.toml",
+        &format!("{CHANGING}expect = ['alarm on node 1', 'bill of pv is 0']"),
+    )]);
+    assert_contains(
+        &folder.run("exhaust s.toml --nodes 3 --only cut12-cut13", 1),
+        &["bill of pv is 0: 3 nodes billed -0.13"],
+    );
+    assert_contains(
+        &folder.read("failed-topologies/3-voters-cut12-cut13.toml"),
+        &["settings = \"default\"", "trade_from = \"3s\"", "at = \"7900ms\""],
+    );
+}
+
+#[test]
+fn real_processes_refuse_what_only_the_simulator_can_do_before_they_start() {
+    let keys = "rough = true\nexpect = ['at most 0 of unknown']\nfault = [{ at = '1s', do = 'slow-disk', node = 1, for = '1s' }]";
+    let folder = Folder::with(&[("s.toml", &format!("{CHANGING}{keys}"))]);
+    assert_contains(
+        &folder.run("chaos s.toml --data data", 2),
+        &["`rough`, the expectation `at most 0 of unknown` and the fault `slow-disk`."],
+    );
+    assert_contains(&folder.run("chaos outage --data data", 2), &["`[community]`"]);
+    assert!(!folder.path("data").exists());
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod bill;
 mod bill_estimates;
 mod bill_idle;
 mod billing_checks;
+mod chaos;
 mod commands;
 mod community_changes;
 mod community_import;

@@ -141,6 +141,16 @@ impl Monitor {
         disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
         history: &History,
     ) -> Conclusion {
+        Monitor::of_stopped_cluster(at_ms, disks, history).conclude::<S>(at_ms, history)
+    }
+
+    /// The first half of [`Monitor::post_mortem`], for a caller that concludes the run itself.
+    #[doc(hidden)]
+    pub fn of_stopped_cluster<'a>(
+        at_ms: u64,
+        disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
+        history: &History,
+    ) -> Monitor {
         let mut monitor = Monitor {
             is_post_mortem: true,
             raft: Raft::post_mortem(),
@@ -159,7 +169,7 @@ impl Monitor {
         }
         monitor.raft.end();
         monitor.collect(at_ms);
-        monitor.conclude::<S>(at_ms, history)
+        monitor
     }
 
     /// Declares that the disks acknowledge syncs without making the data durable.

@@ -32,6 +32,9 @@ pub(crate) type Blocks = BTreeMap<u64, Newest>;
 pub(crate) struct AroundFault {
     /// Descriptions of the faults, which began and ended together.
     pub(crate) faults: Vec<String>,
+    /// All of them in one phrase.
+    #[serde(skip)]
+    pub(crate) description: String,
     pub(crate) from_ms: u64,
     pub(crate) until_ms: u64,
     pub(crate) seals_made: u64,
@@ -119,6 +122,7 @@ impl AroundFault {
         }
         AroundFault {
             faults: span.faults.iter().map(ToString::to_string).collect(),
+            description: span.describe(),
             from_ms: span.lasts.start,
             until_ms: span.lasts.end,
             seals_made: seals_made(&events[start..end]),

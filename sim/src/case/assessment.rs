@@ -10,6 +10,8 @@ use super::guarantees::Guarantees;
 use super::related;
 use super::report::Report;
 use super::run_report::RunReport;
+use super::settings::DrawnSetting;
+use super::trade_result::TradeResult;
 use super::verdict::Verdict;
 use crate::program::ProgramReport;
 use crate::support::availability::Availability;
@@ -34,6 +36,8 @@ pub(crate) struct Assessment<'a> {
     pub(crate) agreement: Option<Agreement>,
     pub(crate) availability: Availability,
     pub(crate) missed: Vec<Missed>,
+    pub(crate) trade: Option<&'a TradeResult>,
+    pub(crate) drawn_settings: &'a [DrawnSetting],
     /// Whether the run passed.
     pub(crate) ok: bool,
 }
@@ -57,6 +61,8 @@ impl<'a> Assessment<'a> {
         Assessment {
             report,
             programs: &run.programs,
+            trade: run.trade.as_ref(),
+            drawn_settings: &run.drawn_settings,
             availability: run.availability(),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
             ok: expectations.iter().all(|(_, verdict)| verdict.is_met()),
@@ -162,6 +168,8 @@ impl<'a> Assessment<'a> {
         object["availability"] = json!(self.availability);
         object["nodes_agree"] = json!(self.nodes_agree());
         object["agreement"] = json!(self.agreement);
+        object["trade"] = json!(self.trade);
+        object["drawn_settings"] = json!(self.drawn_settings);
         object
     }
 }

@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::run_report::RunReport;
+use super::sidelined::{self, Sidelined, Write, overlap};
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
-use crate::support::availability::{Availability, Wait, Warning};
+use crate::support::availability::{Availability, Wait, WaitAtNode, Warning};
 
 /// After a failed write, clients count as still trying if one of them sends another within this time.
 const RETRY_MS: u64 = 5_000;
@@ -22,13 +23,19 @@ impl RunReport {
             message: message.clone(),
             count: times_ms.iter().filter(|at_ms| **at_ms < end_ms).count() as u64,
         });
-        let longest_outage = longest(outages(events, end_ms));
-        let failed = writes(events).filter(|(attempt, ended_ms, ending)| {
+
+        let all_writes = sidelined::writes(events);
+        let sidelined = Sidelined::of(events);
+        let writes = sidelined.leave_out(&all_writes);
+        let longest_outage = longest(outages(&writes, end_ms));
+        let failed = endings(&writes).filter(|(attempt, ended_ms, ending)| {
             let overlaps = |wait: Wait| attempt.asked_ms < wait.from_ms + wait.ms && *ended_ms > wait.from_ms;
             *ending == Step::Failed && longest_outage.is_some_and(overlaps)
         });
         Availability {
             longest_outage,
+            longest_cut_off_wait: longest_sidelined(&sidelined, &all_writes, end_ms),
+            ignores_warnings: report.is_real(),
             outage_nodes: failed.map(|(attempt, ..)| attempt.node).collect(),
             longest_certificate_wait: longest(certificate_waits(events, end_ms)),
             elections: BTreeSet::from_iter(terms).len() as u64,
@@ -41,6 +48,23 @@ impl RunReport {
 
 fn longest(waits: Vec<Wait>) -> Option<Wait> {
     waits.into_iter().min_by_key(|wait| Reverse(wait.ms))
+}
+
+/// The longest time in which a sidelined node acknowledged none of its own clients' writes.
+fn longest_sidelined(sidelined: &Sidelined, writes: &[Write], end_ms: u64) -> Option<WaitAtNode> {
+    let mut waits = Vec::new();
+    for (&node, periods) in &sidelined.periods {
+        let own = Vec::from_iter(writes.iter().filter(|(_, attempt)| attempt.node == node).cloned());
+        for wait in outages(&own, end_ms) {
+            if periods
+                .iter()
+                .any(|period| overlap(period, &(wait.from_ms..wait.from_ms + wait.ms)))
+            {
+                waits.push(WaitAtNode { node, wait });
+            }
+        }
+    }
+    waits.into_iter().min_by_key(|at_node| Reverse(at_node.wait.ms))
 }
 
 fn wait(from_ms: u64, until_ms: u64, ongoing: bool) -> Wait {
@@ -57,11 +81,8 @@ enum Step {
 }
 
 /// The clients' writes, each with the time and the kind of its end.
-fn writes(events: &[Event]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
-    events.iter().filter_map(|event| {
-        let EventKind::Attempt(attempt) = &event.what else {
-            return None;
-        };
+fn endings(writes: &[Write]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
+    writes.iter().filter_map(|(ended_ms, attempt)| {
         let ending = match attempt.heard {
             AttemptResult::Done => Step::Acknowledged,
             AttemptResult::Refused(429 | 500.., _) | AttemptResult::Unsure(_) | AttemptResult::NoResponse => {
@@ -70,13 +91,13 @@ fn writes(events: &[Event]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
             // The request itself was wrong.
             AttemptResult::Refused(..) => return None,
         };
-        attempt.is_write().then_some((attempt, event.at_ms, ending))
+        Some((attempt, *ended_ms, ending))
     })
 }
 
 /// The periods before `end_ms` in which clients tried to write and no write was acknowledged.
-fn outages(events: &[Event], end_ms: u64) -> Vec<Wait> {
-    let steps = writes(events)
+fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
+    let steps = endings(writes)
         .flat_map(|(attempt, ended_ms, ending)| [(attempt.asked_ms, Step::Sent), (ended_ms, ending)]);
     let mut steps = Vec::from_iter(steps);
     steps.retain(|(at_ms, _)| *at_ms < end_ms);
@@ -147,7 +168,7 @@ mod tests {
                 asked_ms: *asked_ms,
                 heard: heard.clone(),
             };
-            event(*at_ms, EventKind::Attempt(attempt))
+            (*at_ms, attempt)
         };
         longest(outages(&Vec::from_iter(writes.iter().map(write)), 60_000))
     }

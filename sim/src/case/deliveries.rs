@@ -64,18 +64,24 @@ impl Deliveries {
     }
 
     /// Records a node's total, and returns whether it has changed.
-    pub(super) fn note(&mut self, at_ms: u64, node: u64, total_wh: i64) -> bool {
+    pub(crate) fn note(&mut self, at_ms: u64, node: u64, total_wh: i64) -> bool {
         let totals = self.totals.entry(node).or_default();
         let has_changed = totals.last().map_or(0, |(_, before)| *before) != total_wh;
         totals.extend(has_changed.then_some((at_ms, total_wh)));
         has_changed
     }
 
+    /// When any node's total last changed, or `None` if no PPA delivered anything.
+    pub(crate) fn last_change_ms(&self) -> Option<u64> {
+        let last = self.totals.values().filter_map(|totals| totals.last());
+        last.map(|(at_ms, _)| *at_ms).max()
+    }
+
     /// A node's total just before a time, or `None` if no PPA delivered anything in the whole run.
-    pub(super) fn before(&self, node: u64, at_ms: u64) -> Option<i64> {
+    pub(crate) fn before(&self, node: u64, at_ms: u64) -> Option<i64> {
         self.totals.values().find(|totals| !totals.is_empty())?;
-        let totals = self.totals.get(&node).into_iter().flatten();
-        let earlier = totals.take_while(|(changed_ms, _)| *changed_ms < at_ms);
+        let totals = self.totals.get(&node).map_or(&[][..], Vec::as_slice);
+        let earlier = &totals[..totals.partition_point(|(changed_ms, _)| *changed_ms < at_ms)];
         Some(earlier.last().map_or(0, |(_, total)| *total))
     }
 

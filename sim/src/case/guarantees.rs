@@ -11,6 +11,17 @@ use super::verdict::Verdict;
 use crate::faults::Fault;
 use crate::faults::timeline::EventKind;
 
+/// The checkers that must watch the nodes' disks, clocks and memory at every moment, which only the simulator can.
+pub(crate) const ONLY_SIMULATED: [&str; 7] = [
+    "certificate progress",
+    "isolation",
+    "majority progress",
+    "one header",
+    "recovery",
+    "time",
+    "upkeep",
+];
+
 /// The guarantees of a run. Each is named after its checker.
 pub(crate) struct Guarantees<'a> {
     report: &'a Report,
@@ -36,6 +47,9 @@ impl<'a> Guarantees<'a> {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| violation.checker == checker) {
             return Verdict::wrong(first.what.clone());
+        }
+        if self.report.is_real() && ONLY_SIMULATED.contains(&checker) {
+            return Verdict::NotChecked("only the simulator can observe it".into());
         }
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
         if matches!(checker, "majority progress" | "certificate progress") {

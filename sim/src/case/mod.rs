@@ -15,7 +15,12 @@ pub(crate) mod related;
 mod released;
 pub mod report;
 pub(crate) mod run_report;
+pub(crate) mod settings;
+mod sidelined;
 pub(crate) mod timing;
+pub(crate) mod trade_result;
+#[cfg(test)]
+mod trade_tests;
 pub(crate) mod uncertified;
 pub(crate) mod verdict;
 mod write;
@@ -29,11 +34,13 @@ pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::report::Report;
+use crate::case::settings::NodeSettings;
 use crate::case::timing::OwnTiming;
 use crate::case::verdict::Verdict;
 use crate::faults::{Fault, Plan};
 use crate::program::ProgramSpec;
 use crate::support::rng::{PerMillion, Rng};
+use crate::trade::Trade;
 use crate::workload::Mix;
 
 /// The input of one run, and the expectations for it. It is private so that it can gain fields; the public form is [`Case`].
@@ -73,8 +80,12 @@ pub(crate) struct RunSpec {
     pub(crate) rules: Option<u32>,
     /// The user's programs that take part.
     pub(crate) programs: Vec<ProgramSpec>,
-    /// Without one, the cluster has the default timing of its network, and the seed chooses the request timeout.
+    /// Without one, the cluster has the default timing of its network, and `settings` decides the request timeout.
     pub(crate) timing: Option<OwnTiming>,
+    /// Where the nodes' other settings come from.
+    pub(crate) settings: NodeSettings,
+    /// The scenario's own meters and PPAs, whose clients replace all others.
+    pub(crate) trade: Option<Trade>,
 }
 
 impl Default for RunSpec {
@@ -99,6 +110,8 @@ impl Default for RunSpec {
             rules: None,
             programs: Vec::new(),
             timing: None,
+            settings: NodeSettings::Drawn,
+            trade: None,
         }
     }
 }
@@ -251,8 +264,23 @@ impl RunSpec {
     pub(crate) fn rules_note(&self) -> Option<String> {
         let newest = ledger::state::rules_version::NEWEST;
         (self.rules.is_none() && !self.parties).then(|| {
-            format!("The scenario has no `rules`, so the cluster starts with rules 1. To test the newest, write `rules = {newest}` at its top.")
+            format!("The scenario has no `rules`, so the cluster starts with the oldest settlement rules. To test the current ones, write `rules = {newest}` at its top.")
         })
+    }
+
+    /// The time that the final checks get in addition for the trade.
+    pub(crate) fn trade_work_ms(&self) -> u64 {
+        self.trade
+            .as_ref()
+            .map_or(0, |trade| trade.final_work_ms(self.nodes))
+    }
+
+    /// The number of clients, including those of a trade or the probes, of which each node has one.
+    pub(crate) fn all_clients(&self) -> u64 {
+        if self.trade.is_some() || self.mix.probes_from_ms.is_some() {
+            return self.clients + self.nodes;
+        }
+        self.clients
     }
 
     pub(crate) fn has_programs(&self) -> bool {

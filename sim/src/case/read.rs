@@ -9,11 +9,15 @@ use serde::Deserialize;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use toml::Spanned;
 
+use super::expect::{Claim, CommunityExpectation};
+use super::settings::NodeSettings;
 use super::timing::OwnTiming;
 use super::{Expect, RunSpec};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step};
 use crate::program::ProgramTable;
+use crate::trade::Trade;
+use crate::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, MeterEntry, Mistake, PpaEntry};
 use crate::workload::Mix;
 
 /// An error in a case file.
@@ -57,8 +61,7 @@ struct Raw {
     drawn: bool,
     #[serde(default)]
     lying_disks: bool,
-    #[serde(default)]
-    parties: bool,
+    parties: Option<Spanned<bool>>,
     #[serde(default)]
     generated_logs: bool,
     #[serde(default)]
@@ -77,6 +80,75 @@ struct Raw {
     faults: Vec<Spanned<Step>>,
     #[serde(default)]
     expect: Vec<Spanned<String>>,
+    settings: Option<NodeSettings>,
+    #[serde(default, rename = "meter")]
+    meters: Vec<Spanned<MeterEntry>>,
+    #[serde(default, rename = "ppa")]
+    ppas: Vec<Spanned<PpaEntry>>,
+    #[serde(default, rename = "change")]
+    changes: Vec<Spanned<ChangeEntry>>,
+    trade_from: Option<Spanned<DurationText>>,
+}
+
+impl Raw {
+    /// Refuses the keys that could change a trade's result.
+    fn check_keys_beside_trade(&self) -> Result<(), Mistake> {
+        let clients = self.clients.as_ref().filter(|clients| *clients.get_ref() > 0);
+        let parties = self.parties.as_ref().filter(|parties| *parties.get_ref());
+        for (key, span) in [
+            ("clients", clients.map(Spanned::span)),
+            ("parties", parties.map(Spanned::span)),
+            ("workload", self.workload.as_ref().map(Spanned::span)),
+            ("probes_from", self.probes_from.as_ref().map(Spanned::span)),
+            ("program", self.programs.first().map(Spanned::span)),
+            ("mute", self.mute.first().map(Spanned::span)),
+        ] {
+            if let Some(span) = span {
+                let what =
+                    format!("a scenario with meters has only the clients that report them; remove `{key}`");
+                return Err(Mistake {
+                    offset: span.start,
+                    what,
+                });
+            }
+        }
+
+        match &self.rules {
+            Some(rules) if *rules.get_ref() < 3 => Err(Mistake::at(
+                rules,
+                "a trade needs rules 3 or later; remove `rules`",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    fn read_trade(&self, nodes: u64, duration_ms: u64) -> Result<Option<Trade>, Mistake> {
+        let lists = Lists {
+            meters: &self.meters,
+            ppas: &self.ppas,
+            changes: &self.changes,
+            start: self.trade_from.as_ref(),
+            nodes,
+            duration_ms,
+        };
+        match (lists.read()?, &self.duration) {
+            (Some(trade), Some(given)) if duration_ms > trade.start_ms + MAX_DURATION_MS => Err(Mistake::at(
+                given,
+                "`duration` is too long for a trade; expected at most `10m`",
+            )),
+            (trade, _) => Ok(trade),
+        }
+    }
+}
+
+/// Parses a sentence if it is about a delivery or a bill of the scenario's trade.
+fn read_trade_expectation(trade: Option<&Trade>, sentence: &str) -> Option<Result<Expect, String>> {
+    let sentence = sentence.trim().to_owned();
+    let expectation = trade?.read_expectation(&sentence)?;
+    Some(expectation.map(|expectation| {
+        let claim = Claim::Within(expectation.allowed);
+        Expect::Community(Box::new(CommunityExpectation { sentence, claim }))
+    }))
 }
 
 /// An entry of `corrupt`.
@@ -146,9 +218,16 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
             format!("`{field}` is {}; expected 1 to {max}", value.get_ref()),
         )),
     };
+    let parties = raw.parties.as_ref().is_some_and(|parties| *parties.get_ref());
+    let has_trade = !raw.meters.is_empty();
+    let of_mistake = |mistake: Mistake| error_at(mistake.offset, mistake.what);
+    if has_trade {
+        raw.check_keys_beside_trade().map_err(of_mistake)?;
+    }
     let defaults = RunSpec::default();
     let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
     let clients = match &raw.clients {
+        _ if has_trade => 0,
         Some(clients)
             if *clients.get_ref() == 0 && (!raw.programs.is_empty() || raw.probes_from.is_some()) =>
         {
@@ -157,17 +236,23 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
         clients => in_range(clients.as_ref(), "clients", defaults.clients, 64)?,
     };
     let rules = in_range(raw.rules.as_ref(), "rules", 0, NEWEST.into())?;
-    if let Some(given) = raw.rules.as_ref().filter(|_| raw.parties && rules < 3) {
+    if let Some(given) = raw.rules.as_ref().filter(|_| parties && rules < 3) {
         let what = "a cluster with `parties` has rules 3 or later; remove `rules`";
         return Err(error_at(given.span().start, what.to_owned()));
     }
-    let rules = raw.rules.as_ref().and(u32::try_from(rules).ok());
+    let mut rules = raw.rules.as_ref().and(u32::try_from(rules).ok());
     let (listed, at) = raw
         .workload
         .as_ref()
         .map(|mix| (*mix.get_ref(), mix.span().start))
         .unzip();
     let mut mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
+    let mut settings = defaults.settings;
+    if has_trade {
+        mix = Mix::of_trade();
+        rules = rules.or(Some(NEWEST));
+        settings = NodeSettings::Default;
+    }
     mix.generated_logs = raw.generated_logs;
     mix.thorough = raw.thorough;
     let timing = raw.timing.as_ref().or(raw.network.as_ref()).map(|given| {
@@ -203,7 +288,7 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
         read_corrupt(&raw.corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
     let is_no_forger =
         |entry: &&Spanned<Corrupt>| !entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
-    if let Some(entry) = raw.corrupt.iter().find(is_no_forger).filter(|_| raw.parties) {
+    if let Some(entry) = raw.corrupt.iter().find(is_no_forger).filter(|_| parties) {
         let what = "with `parties`, a node in `corrupt` can only forge snapshots; expected a `what` such as `forged-balance`";
         return Err(error_at(entry.span().start, what.to_owned()));
     }
@@ -222,7 +307,7 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
     let known = |node: u64| (1..=nodes).contains(&node) || joiners.contains(&node);
     let mut programs = Vec::new();
     for table in &raw.programs {
-        let program = match raw.parties {
+        let program = match parties {
             true => Err("a program needs a development cluster; remove `parties`".to_owned()),
             false => table.get_ref().read(Path::new(file), &programs, known),
         };
@@ -255,10 +340,13 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
         }
     }
     let steps = syntax::steps(&timed);
+    let trade = raw.read_trade(nodes, duration_ms).map_err(of_mistake)?;
     let mut expect = Vec::new();
     for sentence in &raw.expect {
         let error_here = |what| error_at(sentence.span().start, what);
-        let expectation = Expect::read(sentence.get_ref(), nodes, &known).map_err(error_here)?;
+        let expectation = read_trade_expectation(trade.as_ref(), sentence.get_ref())
+            .unwrap_or_else(|| Expect::read(sentence.get_ref(), nodes, &known))
+            .map_err(error_here)?;
         if expectation.begins_ms() >= duration_ms {
             let what = format!(
                 "`{expectation}` refers to {}, after the end; expected a time before `duration`, {}",
@@ -279,7 +367,7 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
         rough: raw.rough,
         drawn: raw.drawn,
         lying_disks: raw.lying_disks,
-        parties: raw.parties,
+        parties,
         corrupt,
         mix,
         mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),
@@ -288,6 +376,8 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
         rules,
         programs,
         timing,
+        settings: raw.settings.unwrap_or(settings),
+        trade,
     })
 }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use server::byzantine::ByzantineConfig;
 
 use super::report::Report;
+use super::settings::NodeSettings;
 use super::{CaseError, Expect, RunSpec};
 use crate::faults::Fault;
 use crate::program::ProgramSpec;
@@ -71,6 +72,8 @@ impl From<&Case> for RunSpec {
             rules,
             programs,
             timing: None,
+            settings: NodeSettings::Drawn,
+            trade: None,
         }
     }
 }
@@ -78,18 +81,23 @@ impl From<&Case> for RunSpec {
 impl Case {
     /// Converts the case of a file, unless that would lose a setting.
     pub(crate) fn of_file(file: &str, case: RunSpec) -> Result<Self, CaseError> {
-        match case.timing {
-            None => Ok(Case::of(case)),
-            Some(_) => Err(CaseError {
-                file: file.to_owned(),
-                line: 0,
-                what: "a `Case` can't hold `network` or `[timing]`; run the file with `commands::scenario`"
-                    .to_owned(),
-            }),
-        }
+        let lost = if case.trade.is_some() {
+            "`meter`, `ppa` or `change`"
+        } else if case.timing.is_some() {
+            "`network` or `[timing]`"
+        } else if case.settings == NodeSettings::Default {
+            "`settings = \"default\"`"
+        } else {
+            return Ok(Case::of(case));
+        };
+        Err(CaseError {
+            file: file.to_owned(),
+            line: 0,
+            what: format!("a `Case` can't hold {lost}; run the file with `commands::scenario`"),
+        })
     }
 
-    /// Converts a case without a timing of its own.
+    /// Converts a case with drawn settings, and without a timing or a trade of its own.
     pub(crate) fn of(case: RunSpec) -> Self {
         let programs = case.programs.into_iter().map(Box::new).map(Expect::Program);
         Case {

@@ -34,6 +34,9 @@ pub(crate) const DELIVERED: &str = "PPAs delivered under lasting conditions";
 /// The counter of the seals that at least two nodes computed alike.
 pub(crate) const COMPARED: &str = "seals compared";
 
+/// The counter of the nodes that were real processes. A simulated run doesn't have it.
+pub(crate) const REAL_PROCESSES: &str = "real processes";
+
 /// The result of a run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
@@ -74,22 +77,8 @@ impl Report {
     /// Creates a report from the current state of `world`. The caller adds the checkers' violations.
     pub fn new(seed: u64, world: &World) -> Self {
         let (segments, bytes) = world.net().work();
-        let mut report = Report {
-            seed,
-            ok: true,
-            trace: String::new(),
-            events: 0,
-            virtual_s: seconds(world.now_ms()),
-            wall_s: 0.0,
-            violations: Vec::new(),
-            counts: BTreeMap::new(),
-            story: world.story().to_vec(),
-            reached: BTreeMap::new(),
-            faults: BTreeMap::new(),
-            bugs: BTreeMap::new(),
-            timeline: Timeline::default(),
-            recent: Vec::new(),
-        };
+        let mut report = Report::empty(seed, world.now_ms());
+        report.story = world.story().to_vec();
         report.count("segments", segments);
         report.count("network_bytes", bytes);
         report.count(
@@ -117,6 +106,31 @@ impl Report {
             report.count("a write went astray", fault_stats.astray);
         }
         report
+    }
+
+    /// A report without findings, of a run that ended at `end_ms`.
+    pub(crate) fn empty(seed: u64, end_ms: u64) -> Self {
+        Report {
+            seed,
+            ok: true,
+            trace: String::new(),
+            events: 0,
+            virtual_s: seconds(end_ms),
+            wall_s: 0.0,
+            violations: Vec::new(),
+            counts: BTreeMap::new(),
+            story: Vec::new(),
+            reached: BTreeMap::new(),
+            faults: BTreeMap::new(),
+            bugs: BTreeMap::new(),
+            timeline: Timeline::default(),
+            recent: Vec::new(),
+        }
+    }
+
+    /// Whether the nodes were real processes, and all times are real.
+    pub(crate) fn is_real(&self) -> bool {
+        self.counts.contains_key(REAL_PROCESSES)
     }
 
     /// Adds `n` to the counter named `what`.

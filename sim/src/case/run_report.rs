@@ -4,6 +4,8 @@ use serde::Serialize;
 
 use super::deliveries::Deliveries;
 use super::report::Report;
+use super::settings::DrawnSetting;
+use super::trade_result::TradeResult;
 use crate::faults::timeline::EventKind;
 use crate::program::ProgramReport;
 use crate::support::warnings::Warnings;
@@ -20,6 +22,10 @@ pub(crate) struct RunReport {
     pub(crate) deliveries: Deliveries,
     #[serde(skip)]
     pub(crate) warnings: Warnings,
+    #[serde(skip)]
+    pub(crate) trade: Option<TradeResult>,
+    #[serde(skip)]
+    pub(crate) drawn_settings: Vec<DrawnSetting>,
 }
 
 impl RunReport {
@@ -50,6 +56,8 @@ impl From<Report> for RunReport {
             programs,
             deliveries: Deliveries::default(),
             warnings: Warnings::new(),
+            trade: None,
+            drawn_settings: Vec::new(),
         }
     }
 }

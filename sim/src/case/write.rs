@@ -39,6 +39,7 @@ impl RunSpec {
             line(format_args!("rules = {rules}"));
         }
         line(format_args!("duration = \"{}\"", duration(self.duration_ms)));
+        line(format_args!("settings = {}", serde_json::json!(self.settings)));
         if let Some(timing) = self.timing {
             line(format_args!("timing = {timing}"));
         }
@@ -73,6 +74,9 @@ impl RunSpec {
             let keys: Vec<String> = self.mute.iter().map(|key| quoted(key)).collect();
             line(format_args!("mute = [{}]", keys.join(", ")));
         }
+        if let Some(trade) = &self.trade {
+            line(format_args!("{}", trade.to_toml()));
+        }
         if !self.expect.is_empty() {
             line(format_args!("expect = ["));
             for expect in &self.expect {
@@ -81,7 +85,7 @@ impl RunSpec {
             line(format_args!("]"));
         }
         // A file with `rules` has another default workload.
-        if self.mix != Mix::default() || self.rules.is_some() {
+        if self.trade.is_none() && (self.mix != Mix::default() || self.rules.is_some()) {
             line(format_args!("\n[workload]"));
             for (name, weight) in self.mix.weights() {
                 line(format_args!("{name} = {weight}"));

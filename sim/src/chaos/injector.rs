@@ -30,8 +30,6 @@ const SYNC_WAIT_MS: u64 = 5_000;
 const FAIL_STOP_TIMEOUT_MS: u64 = 15_000;
 /// The delay before restarting a node that exited with no restart scheduled.
 const RESTART_DELAY_MS: u64 = 500;
-/// How long a node may take to exit after SIGTERM.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 /// After this many violations, nodes that exit unexpectedly are no longer restarted; more reports would add nothing.
 const MAX_VIOLATIONS: usize = 10;
 
@@ -292,7 +290,30 @@ impl Injector {
         Ok(())
     }
 
+    /// Whether the fault concerns a link between two running nodes.
+    fn can_strike(&self, link_fault: &LinkFault) -> bool {
+        let is_link = |a: u64, b: u64| a != b && self.nodes.pid(a).is_some() && self.nodes.pid(b).is_some();
+        match *link_fault {
+            LinkFault::Cut(ref links) => links.iter().any(|(from, to)| is_link(*from, *to)),
+            LinkFault::IsolateLeader => {
+                let leader = self.observations.lock().leader();
+                leader.is_some_and(|leader| self.nodes.ids().into_iter().any(|other| is_link(leader, other)))
+            }
+            LinkFault::Delay(a, b, _)
+            | LinkFault::Slow(a, b, _)
+            | LinkFault::Refuse(a, b)
+            | LinkFault::Reset(a, b, _) => is_link(a, b),
+            // It also hits the clients' packets.
+            LinkFault::Loss(node, _) => self.nodes.pid(node).is_some(),
+        }
+    }
+
     async fn link_fault(&mut self, link_fault: LinkFault, now: u64, ms: u64) -> io::Result<()> {
+        if !self.can_strike(&link_fault) {
+            self.count("faults that found no link", 1);
+            return Ok(());
+        }
+
         self.log.record(format!("{link_fault}, for {ms} ms"));
         let due = now + ms;
         match &link_fault {
@@ -518,40 +539,9 @@ impl Injector {
         Ok(())
     }
 
-    /// Stops all nodes with SIGTERM, as an operator would. Returns violations for unclean shutdowns and for all panics during the run.
+    /// See [`Nodes::stop`].
     pub(super) async fn stop(&mut self) -> Vec<Violation> {
-        let at_ms = self.log.now_ms();
-        let violation = |checker, what| Violation { at_ms, checker, what };
-        let panics = self.nodes.panics().into_iter();
-        let mut violations: Vec<Violation> = panics.map(|what| violation("panic", what)).collect();
         self.straces.clear();
-        for id in self.nodes.ids() {
-            self.nodes.signal(id, Signal::CONT);
-            self.nodes.signal(id, Signal::TERM);
-        }
-        let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
-        for id in self.nodes.ids() {
-            while self.nodes.pid(id).is_some() {
-                if let Some(status) = self.nodes.take_exit_status(id) {
-                    if !status.success() {
-                        let what = format!(
-                            "n{id} failed after SIGTERM ({status}): {}",
-                            self.nodes.last_log_line(id)
-                        );
-                        violations.push(violation("stops in good order", what));
-                    }
-                } else if tokio::time::Instant::now() > deadline {
-                    let what = format!(
-                        "n{id} is still running {} s after SIGTERM",
-                        SHUTDOWN_TIMEOUT.as_secs()
-                    );
-                    violations.push(violation("stops in good order", what));
-                    self.nodes.kill(id);
-                } else {
-                    tokio::time::sleep(TICK).await;
-                }
-            }
-        }
-        violations
+        self.nodes.stop(self.log.now_ms()).await
     }
 }

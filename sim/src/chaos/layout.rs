@@ -131,8 +131,10 @@ impl Layout {
                 None => (NodeAddresses::free(id)?, Ipv4Addr::LOCALHOST.into()),
             };
             // With both a proxy and namespaces, about half of the nodes are reached through the proxy and the others directly.
+            // The proxy's faults need at least one.
+            let is_needed = ids.last() == Some(&id) && proxied(&addresses).is_empty();
             if let Some(proxy) = proxy
-                && (namespaces.is_none() || rng.below(2) == 0)
+                && (namespaces.is_none() || rng.below(2) == 0 || is_needed)
             {
                 node.peer = proxy.serve(id, outside, node.bind_peer.clone()).await?;
             }
@@ -195,6 +197,12 @@ impl Layout {
     }
 }
 
+/// The nodes that their peers reach through the proxy.
+pub(super) fn proxied(addresses: &[NodeAddresses]) -> Vec<u64> {
+    let behind_proxy = addresses.iter().filter(|node| node.peer != node.bind_peer);
+    behind_proxy.map(|node| node.id).collect()
+}
+
 fn cluster_text(given: Option<&Cluster>, addresses: &[NodeAddresses], seed: u64) -> String {
     let rng = &mut Rng::fork(seed, "config");
     let drawn = Log {
@@ -233,8 +241,8 @@ fn cluster_text(given: Option<&Cluster>, addresses: &[NodeAddresses], seed: u64)
     );
     let _ = writeln!(
         text,
-        "\n[log]\nsnapshot_after_entries = {}\nkeep_entries = {}\nsegment_bytes = {}",
-        log.snapshot_after_entries, log.keep_entries, log.segment_bytes
+        "\n[log]\nsnapshot_after_entries = {}\nkeep_entries = {}\nsegment_bytes = {}\nbatch_bytes = {}",
+        log.snapshot_after_entries, log.keep_entries, log.segment_bytes, log.batch_bytes
     );
     let _ = writeln!(
         text,

@@ -7,9 +7,15 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checkers::Violation;
+use checkers::evidence::Evidence;
+use checkers::history::History;
+use checkers::history::services::Services;
+use checkers::monitor::{Conclusion, Monitor};
 use checkers::wal::{Directory, DiskView};
 
 use super::layout::Layout;
+use crate::harness::product::Product;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The maximum size of the preserved segments per node, so that deleted segments don't fill its disk.
@@ -39,6 +45,32 @@ impl LogCollector {
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Checks the logs and snapshots on the stopped nodes' disks, and what the clients saw against them.
+    pub(super) fn check(
+        &self,
+        at_ms: u64,
+        history: &History,
+        services: Services,
+        is_complete: bool,
+    ) -> (Conclusion, Evidence) {
+        let collected = self.collect();
+        let disks = collected.iter().map(|(id, disk)| (*id, disk as &dyn DiskView));
+        let mut monitor = Monitor::of_stopped_cluster(at_ms, disks, history);
+        monitor.set_services(services);
+        let (mut conclusion, evidence) =
+            monitor.conclude_with_evidence::<Product>(at_ms, history, is_complete);
+
+        // The whole log should have been preserved, so a log that can't be checked counts as a violation.
+        if conclusion.replayed.is_none() {
+            conclusion.violations.push(Violation {
+                at_ms,
+                checker: "replay",
+                what: "the start of the log is missing, so it could not be replayed".to_owned(),
+            });
+        }
+        (conclusion, evidence)
     }
 
     /// Returns a view of each disk that includes its preserved segments. Call this after all nodes have exited.

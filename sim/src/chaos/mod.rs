@@ -4,6 +4,7 @@
 //! TCP, and injects the faults that a seed selects: killed and stopped processes; cut, slow and reset links; power cuts;
 //! failed syncs; full disks; wrong clocks. Then all faults end, the clients make their final requests, and the [`checkers`]
 //! examine the client history and the logs and snapshots on the nodes' disks.
+//! With a file, [`scenario`] takes the clients and the faults from there.
 //!
 //! # Guarantees
 //!
@@ -30,6 +31,7 @@ mod netns;
 mod nodes;
 mod plan;
 mod report;
+mod scenario;
 
 use std::io;
 use std::path::PathBuf;
@@ -38,7 +40,7 @@ use std::time::Duration;
 
 use checkers::Violation;
 use checkers::history::History;
-use checkers::wal::DiskView;
+use checkers::history::services::Services;
 use clap::Args;
 use local_cluster::Proxy;
 use parking_lot::Mutex;
@@ -48,7 +50,7 @@ use server::outln;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::env::clock::Time;
-use crate::harness::product::Product;
+use crate::support::{history_file, trace};
 use crate::workload;
 use crate::workload::roster::Roster;
 
@@ -69,14 +71,20 @@ const FINAL_CHECKS_TIMEOUT: Duration = Duration::from_secs(60);
 /// The same limit for the last check, which reads everything from every node and is slow after a long run.
 const FULL_READ_TIMEOUT: Duration = Duration::from_secs(900);
 
+/// The options that a scenario replaces.
+const RANDOM_ONLY: [&str; 4] = ["nodes", "minutes", "clients", "faults"];
+
 /// Injects faults into real node processes, with the simulator's clients and checkers.
 ///
 /// Exit codes: 0 all checks passed, 1 a check failed, 2 the run could not be set up. On Ctrl-C it cleans up and exits
 /// with 2, without checking anything.
 #[derive(Args, Clone, Debug)]
 pub struct Options {
+    /// A scenario file or a built-in example, which needs no root. Without one, the seed selects the faults.
+    #[arg(conflicts_with_all = RANDOM_ONLY)]
+    pub(crate) file: Option<PathBuf>,
     /// A cluster file: how many nodes, and their [timing], [log] and [limits]. Addresses are replaced by free ones.
-    /// The default is --nodes nodes, with a snapshot interval chosen by the seed.
+    /// The default is --nodes nodes, with a snapshot interval chosen by the seed. A scenario takes only its timing from the file.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
     /// How many nodes, without a cluster file.
@@ -85,9 +93,9 @@ pub struct Options {
     /// Minutes until the last fault ends; fractions such as 0.25 are allowed.
     #[arg(long, value_name = "M", default_value_t = 1.0)]
     minutes: f64,
-    /// Selects the faults, their targets and times, and the clients' requests.
-    #[arg(long, default_value_t = 1)]
-    seed: u64,
+    /// Selects the faults, their targets and times, and the clients' requests; by default the scenario's, or else 1.
+    #[arg(long)]
+    seed: Option<u64>,
     /// The number of concurrent clients.
     #[arg(long, default_value_t = 4)]
     clients: u64,
@@ -110,6 +118,15 @@ pub struct Options {
     /// Print one JSON object.
     #[arg(long)]
     json: bool,
+    /// Writes every request and its outcome to this file, as JSON lines.
+    #[arg(long, value_name = "FILE")]
+    history: Option<PathBuf>,
+    /// Writes a scenario's HTML report to this file.
+    #[arg(long, value_name = "FILE", requires = "file", conflicts_with_all = RANDOM_ONLY)]
+    html: Option<PathBuf>,
+    /// Lists every guarantee of a scenario with its evidence, instead of counting them.
+    #[arg(long, requires = "file", conflicts_with_all = RANDOM_ONLY)]
+    guarantees: bool,
 }
 
 impl Options {
@@ -137,16 +154,25 @@ pub fn main(options: &Options) -> io::Result<bool> {
         .worker_threads(2)
         .enable_all()
         .build()?;
-    let report = runtime.block_on(async {
+    let interruptible = async {
         let mut stop = StopSignals::new()?;
         tokio::select! {
-            report = run(options) => report,
+            passed = Box::pin(run_and_print(options)) => passed,
             () = stop.received() => Err(io::Error::new(io::ErrorKind::Interrupted, "interrupted; nothing was checked")),
         }
-    });
+    };
+    let passed = history_file::record(options.history.as_deref(), || runtime.block_on(interruptible));
     // Don't let a pending file system call block the exit of a finished run.
     runtime.shutdown_background();
-    let report = report?;
+    passed
+}
+
+async fn run_and_print(options: &Options) -> io::Result<bool> {
+    if let Some(file) = &options.file {
+        return scenario::main(file, options).await;
+    }
+
+    let report = run(options).await?;
     if options.json {
         outln!("{}", report.json());
     } else {
@@ -157,6 +183,7 @@ pub fn main(options: &Options) -> io::Result<bool> {
 
 async fn run(options: &Options) -> io::Result<Report> {
     options.validate()?;
+    let seed = options.seed.unwrap_or(1);
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -172,6 +199,7 @@ async fn run(options: &Options) -> io::Result<Report> {
     let mut cleanup = Cleanup::default();
     let layout = Layout::make(options.data.as_deref(), options.gridseal.as_deref(), &mut cleanup)?;
     let time = Time::real();
+    let _clock = trace::use_clock(time.reader());
     let log = EventLog::new(time.clone(), !options.json);
     let ids: Vec<u64> = match &given {
         Some(cluster) => cluster.nodes.iter().map(|node| node.id).collect(),
@@ -217,9 +245,9 @@ async fn run(options: &Options) -> io::Result<Report> {
         None
     };
     let addresses = layout
-        .addresses(&ids, options.seed, proxy.as_ref(), namespaces.as_ref())
+        .addresses(&ids, seed, proxy.as_ref(), namespaces.as_ref())
         .await?;
-    layout.write_cluster(given.as_ref(), &addresses, options.seed)?;
+    layout.write_cluster(given.as_ref(), &addresses, seed)?;
     layout.init_keys().await?;
     let genesis = identity::load_genesis(&layout.data).map_err(io::Error::other)?;
     if faults.contains(&FaultClass::Powercut) || faults.contains(&FaultClass::Fulldisk) {
@@ -244,16 +272,11 @@ async fn run(options: &Options) -> io::Result<Report> {
 
     // The plan and the clients measure time from the start of the run, which includes the setup so far.
     let began_ms = time.now_ms();
-    let plan = FaultPlan::draw(
-        options.seed,
-        ids.len() as u64,
-        began_ms,
-        began_ms + end_ms,
-        &faults,
-    );
+    let mut plan = FaultPlan::draw(seed, ids.len() as u64, began_ms, began_ms + end_ms, &faults);
+    plan.aim_at(&layout::proxied(&addresses), seed, ids.len() as u64);
     let history: Arc<Mutex<History>> = Arc::default();
     let load = workload::Options {
-        seed: options.seed,
+        seed,
         cluster: genesis.cluster(),
         nodes: ids.len() as u64,
         clients: options.clients,
@@ -293,7 +316,7 @@ async fn run(options: &Options) -> io::Result<Report> {
         () = collector.run() => monitor_ended(),
     };
 
-    let mut report = Report::new(options.seed, time.now_ms(), &faults, missing);
+    let mut report = Report::new(seed, time.now_ms(), &faults, missing);
     report
         .violations
         .append(&mut monitor.observations().lock().violations);
@@ -323,22 +346,12 @@ async fn run(options: &Options) -> io::Result<Report> {
 
 /// Checks the logs and snapshots on the nodes' disks, and the client history against them.
 fn check_disks(report: &mut Report, collector: &LogCollector, history: &History, at_ms: u64) {
-    let collected_disks = collector.collect();
-    let disks = collected_disks
-        .iter()
-        .map(|(id, collected)| (*id, collected as &dyn DiskView));
-    let result = checkers::monitor::Monitor::post_mortem::<Product>(at_ms, disks, history);
+    let (result, _) = collector.check(at_ms, history, Services::default(), true);
     report.violations.extend(result.violations);
     report.counts.extend(result.reached);
-    match result.replayed {
-        Some(entries) => drop(report.counts.insert("entries replayed", entries)),
-        // The collector should have preserved the whole log, so a log that can't be checked counts as a violation.
-        None => report.violations.push(Violation {
-            at_ms,
-            checker: "replay",
-            what: "the start of the log is missing, so it could not be replayed".to_owned(),
-        }),
-    }
+    report
+        .counts
+        .extend(result.replayed.map(|entries| ("entries replayed", entries)));
 }
 
 /// Returns an error message if this phase of the clients' work has taken too long since the last fault.

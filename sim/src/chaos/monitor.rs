@@ -16,9 +16,9 @@ use super::nodes::Nodes;
 use crate::env::clock::Time;
 use crate::workload::http::Http;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The timeout of a status request. After it, the node is polled again.
-const TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 /// The number of state digests to keep. Nodes are never further apart than this, unless one needs a snapshot.
 const MAX_STATES: usize = 100_000;
 
@@ -46,7 +46,7 @@ impl Observations {
     }
 
     /// Records and checks a node's response to `cluster.status`.
-    fn record(&mut self, at_ms: u64, node: u64, status: &Value) {
+    pub(super) fn record(&mut self, at_ms: u64, node: u64, status: &Value) {
         let mut violate = |checker, what| {
             // The first few violations are enough to diagnose a failure.
             if self.violations.len() < 20 {
@@ -123,7 +123,7 @@ impl Monitor {
     /// # Errors
     /// A node exits, or `timeout` expires.
     pub(super) async fn ready(&self, nodes: &mut Nodes, timeout: Duration) -> io::Result<()> {
-        let mut http = Http::new(Arc::clone(&self.network));
+        let mut http = Http::unrecorded(Arc::clone(&self.network));
         let deadline = tokio::time::Instant::now() + timeout;
         for id in nodes.ids() {
             loop {
@@ -156,7 +156,7 @@ impl Monitor {
     }
 
     async fn poll_node(&self, node: u64) {
-        let mut http = Http::new(Arc::clone(&self.network));
+        let mut http = Http::unrecorded(Arc::clone(&self.network));
         loop {
             if let Ok(response) = http.call(node, "cluster.status", None, &json!({}), TIMEOUT).await
                 && response.status == 200

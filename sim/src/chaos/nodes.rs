@@ -5,13 +5,18 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::process::ExitStatus;
+use std::time::Duration;
 
+use checkers::Violation;
 use local_cluster::{NodeProcess, NodeSpec, last_log_line, read_log};
 use rustix::process::{Pid, Signal};
 
 use super::clocks::Clocks;
 use super::layout::Layout;
 use super::netns::Namespaces;
+
+/// How long a node may take to exit after SIGTERM.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// All nodes.
 #[derive(Debug)]
@@ -112,7 +117,7 @@ impl Nodes {
     }
 
     /// Returns the panic messages in all nodes' logs.
-    pub(super) fn panics(&self) -> Vec<String> {
+    fn panics(&self) -> Vec<String> {
         let mut panics = Vec::new();
         for id in &self.ids {
             let text = read_log(&self.layout.log(*id));
@@ -127,5 +132,40 @@ impl Nodes {
             }
         }
         panics
+    }
+
+    /// Stops all nodes with SIGTERM, as an operator would. Returns violations for unclean shutdowns and for all panics during the run.
+    pub(super) async fn stop(&mut self, at_ms: u64) -> Vec<Violation> {
+        let violation = |checker, what| Violation { at_ms, checker, what };
+        let panics = self.panics().into_iter();
+        let mut violations: Vec<Violation> = panics.map(|what| violation("panic", what)).collect();
+        for id in self.ids() {
+            self.signal(id, Signal::CONT);
+            self.signal(id, Signal::TERM);
+        }
+        let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
+        for id in self.ids() {
+            while self.pid(id).is_some() {
+                if let Some(status) = self.take_exit_status(id) {
+                    if !status.success() {
+                        let what = format!(
+                            "n{id} failed after SIGTERM ({status}): {}",
+                            self.last_log_line(id)
+                        );
+                        violations.push(violation("stops in good order", what));
+                    }
+                } else if tokio::time::Instant::now() > deadline {
+                    let what = format!(
+                        "n{id} is still running {} s after SIGTERM",
+                        SHUTDOWN_TIMEOUT.as_secs()
+                    );
+                    violations.push(violation("stops in good order", what));
+                    self.kill(id);
+                } else {
+                    tokio::time::sleep(Duration::from_millis(20)).await;
+                }
+            }
+        }
+        violations
     }
 }

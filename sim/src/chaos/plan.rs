@@ -213,6 +213,24 @@ impl FaultPlan {
         }
         FaultPlan { steps, quiet_from_ms }
     }
+
+    /// Moves each fault that only the proxy can inject to a link that ends at one of the `proxied` nodes.
+    pub(super) fn aim_at(&mut self, proxied: &[u64], seed: u64, nodes: u64) {
+        let rng = &mut Rng::fork(seed, "proxied links");
+        for (_, fault, _) in &mut self.steps {
+            if let PlannedFault::Link(
+                LinkFault::Delay(from, to, _)
+                | LinkFault::Slow(from, to, _)
+                | LinkFault::Refuse(from, to)
+                | LinkFault::Reset(from, to, _),
+            ) = fault
+                && !proxied.contains(to)
+            {
+                *to = *rng.pick(proxied);
+                *from = other_node(rng, nodes, *to);
+            }
+        }
+    }
 }
 
 /// Draws a fault of this class, and returns it with the range of its possible durations in milliseconds.
@@ -345,6 +363,27 @@ mod tests {
             assert_eq!(plan.steps.iter().filter(|(at, ..)| *at >= 30_000).count(), 0);
         }
         assert!(FaultPlan::draw(1, 3, 0, 30_000, &[]).steps.is_empty());
+    }
+
+    #[test]
+    fn the_proxys_faults_are_aimed_at_the_nodes_behind_it() {
+        let mut plan = FaultPlan::draw(1, 5, 0, 600_000, &[FaultClass::Proxy]);
+        plan.aim_at(&[2, 4], 1, 5);
+
+        let mut targets = BTreeSet::new();
+        for (_, fault, _) in plan.steps {
+            if let PlannedFault::Link(
+                LinkFault::Delay(from, to, _)
+                | LinkFault::Slow(from, to, _)
+                | LinkFault::Refuse(from, to)
+                | LinkFault::Reset(from, to, _),
+            ) = fault
+            {
+                assert_ne!(from, to);
+                targets.insert(to);
+            }
+        }
+        assert_eq!(targets, [2, 4].into());
     }
 
     #[test]

@@ -11,8 +11,8 @@ use super::{Scenario, format_names};
 use crate::case::Expect;
 use crate::case::expect::{Claim, CommunityExpectation};
 use crate::faults::duration::{duration, read_duration};
-use crate::faults::scaled;
 use crate::faults::timeline::EventKind;
+use crate::trade::amounts::{read_energy, read_money, read_relation, rounded};
 
 /// The ending that puts the duration after `within` on the community's clock.
 const ON_THE_CLOCK: &str = " on the community's clock";
@@ -104,15 +104,6 @@ fn read_window(text: &str) -> Result<(u64, u64), String> {
     }
 }
 
-/// Splits `at least` or `at most` off an amount. Returns the rest, and a function from its value to the allowed values.
-fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
-    match (text.strip_prefix("at least "), text.strip_prefix("at most ")) {
-        (Some(amount), _) => (amount, |least| least..=i64::MAX),
-        (_, Some(amount)) => (amount, |most| i64::MIN..=most),
-        _ => (text, |value| value..=value),
-    }
-}
-
 pub(super) fn find_member(name: &str, scenario: &Scenario) -> Result<usize, String> {
     let names = || {
         scenario
@@ -142,16 +133,10 @@ fn read_bill(text: &str, scenario: &Scenario) -> Result<(Quantity, RangeInclusiv
     );
     let (amount, allowed) = read_relation(amount);
     let number = amount.strip_suffix(currency).unwrap_or(amount).trim_end();
-    let (sign, digits) = number
-        .strip_prefix('-')
-        .map_or((1, number), |digits| (-1, digits));
-    let millionths = scaled(digits, "", 6).and_then(|value| i64::try_from(value).ok());
-    let millionths = millionths.ok_or_else(|| {
+    let (millionths, places) = read_money(number).ok_or_else(|| {
         format!("invalid amount `{amount}`; expected one such as `0.96` or `-1.50 {currency}`")
     })?;
-    let decimals = digits.split_once('.').map_or(0, |(_, decimals)| decimals.len());
-    let places = u32::try_from(decimals.max(2)).unwrap_or(2);
-    Ok((Quantity::Bill { member, places }, allowed(sign * millionths)))
+    Ok((Quantity::Bill { member, places }, allowed(millionths)))
 }
 
 /// Reads `SELLER to BUYER is ENERGY`, optionally followed by `between TIME and TIME`.
@@ -183,11 +168,7 @@ fn read_delivery(text: &str, scenario: &Scenario) -> Result<(Quantity, RangeIncl
         }
     };
     let (amount, allowed) = read_relation(amount);
-    let mut units = [("Wh", 0), ("kWh", 3), ("MWh", 6)].into_iter();
-    let wh = units.find_map(|(unit, digits)| i64::try_from(scaled(amount, unit, digits)?).ok());
-    let wh = wh.ok_or_else(|| {
-        format!("invalid energy `{amount}`; expected whole watt-hours, such as `600 Wh` or `4.8 kWh`")
-    })?;
+    let wh = read_energy(amount)?;
     Ok((Quantity::Delivery { agreements, epochs }, allowed(wh)))
 }
 
@@ -202,8 +183,7 @@ impl Quantity {
     ) -> Option<EventKind> {
         let (value, shown, quarters) = match self {
             Quantity::Bill { member, places } => {
-                let (amount, unit) = (costs.members[*member].corrected.amount, 10_i64.pow(6 - places));
-                let rounded = amount.signum() * ((amount.abs() + unit / 2) / unit * unit);
+                let rounded = rounded(costs.members[*member].corrected.amount, *places);
                 let shown = format!("{} {}", decimal(rounded, 1_000_000, *places), costs.currency);
                 (rounded, shown, sealed.len() as u64)
             }

@@ -31,6 +31,12 @@ impl Time {
         }
     }
 
+    /// A function that returns [`Time::now_ms`].
+    pub(crate) fn reader(&self) -> impl Fn() -> u64 + 'static {
+        let time = self.clone();
+        move || time.now_ms()
+    }
+
     pub(crate) fn set(&self, now_ms: u64) {
         self.virtual_ms.store(now_ms, Ordering::Relaxed);
     }

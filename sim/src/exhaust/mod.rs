@@ -20,13 +20,14 @@ use self::scenario::Template;
 use self::summary::{Run, Summary};
 use self::topology::Topology;
 use crate::case::timing::ClusterFile;
+use crate::examples::Source;
 use crate::support::child;
 use crate::support::output::{can_write, write_error};
 
 /// Arguments of `sim exhaust`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Arguments {
-    /// A scenario whose workload or program runs in every topology. Without one, a client at each node reports and seals the trades of two PPAs.
+    /// A scenario file or a built-in example, whose trade, workload or program runs in every topology. Without one, a client at each node reports and seals the trades of two PPAs.
     file: Option<PathBuf>,
     /// Number of voters, from 3 to 5; by default that of the cluster file, or else the scenario's.
     #[arg(long, required_unless_present_any = ["file", "cluster"], value_parser = clap::value_parser!(u64).range(3..=5))]
@@ -114,7 +115,9 @@ impl Arguments {
 /// Runs all topologies, prints the summary, and returns whether all passed. Progress goes to standard error.
 pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let cluster = args.cluster.as_deref().map(ClusterFile::read).transpose()?;
-    let template = Template::new(args.file.as_deref(), cluster.as_ref(), args.nodes, args.seed)?;
+    let source = args.file.as_deref().map(Source::open).transpose()?;
+    let file = source.as_ref().map(|source| source.file.as_path());
+    let template = Template::new(file, cluster.as_ref(), args.nodes, args.seed)?;
     let topologies = args.topologies(template.case().nodes)?;
     can_write(args.html.as_deref())?;
     if args.out.exists() && !args.out.is_dir() {

@@ -6,10 +6,13 @@ use std::path::Path;
 use checkers::consensus::situation::{MAX_SYNC_MS, certificates_ms};
 
 use super::topology::{LEADER, NodeFault, Topology};
+use crate::case::settings;
 use crate::case::timing::{ClusterFile, limits_percent};
 use crate::case::{Expect, RunSpec};
 use crate::community;
 use crate::faults::{Fault, LineProperty};
+use crate::harness::cluster::ClusterSetup;
+use crate::trade::Trade;
 
 /// The clients without a user's scenario. The seed draws a cluster without automatic sealing, whose final checks are short.
 const PROBES_ONLY: &str =
@@ -31,14 +34,34 @@ const MTU_BYTES: u64 = 400;
 
 /// What all runs share.
 pub(super) struct Template {
-    /// A case without faults and expectations.
+    /// A case without faults, which expects only its trade's deliveries and bills.
     case: RunSpec,
     /// Whether it comes from a user's file.
     pub(super) is_users: bool,
-    /// Whether that file has faults or expectations, which were dropped.
+    /// Whether that file has faults or other expectations, which were dropped.
     pub(super) has_dropped: bool,
     /// Says what was taken from a cluster file.
     pub(super) cluster_note: Option<String>,
+    /// Says which settings the seed chose.
+    pub(super) settings_note: Option<String>,
+}
+
+fn settings_note(case: &RunSpec) -> io::Result<Option<String>> {
+    let setup =
+        ClusterSetup::of(case, &case.joiners(), std::sync::Arc::default()).map_err(io::Error::other)?;
+    let drawn = Vec::from_iter(
+        case.drawn_settings(&setup.cluster)
+            .iter()
+            .map(ToString::to_string),
+    );
+    if drawn.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "The seed chose these settings: {}. {}",
+        drawn.join(", "),
+        settings::ADVICE
+    )))
 }
 
 impl Template {
@@ -55,7 +78,7 @@ impl Template {
         };
         let given = match file {
             Some(file) if community::is_scenario(file) => {
-                let what = "a scenario with a [community] can't be run in every topology; expected one with a [workload] or a [[program]]";
+                let what = "a scenario with a [community] can't be run in every topology; expected one with meters, a [workload] or a [[program]]";
                 return Err(invalid(what.to_owned()));
             }
             Some(file) => RunSpec::load(file),
@@ -84,6 +107,20 @@ impl Template {
                 "a program's `site` is {site}; expected a node from 1 to {nodes}"
             )));
         }
+        if let Some(node) = given
+            .trade
+            .as_ref()
+            .map(Trade::highest_node)
+            .filter(|node| *node > nodes)
+        {
+            return Err(invalid(format!(
+                "a meter or a change has the `node` {node}; expected a node from 1 to {nodes}"
+            )));
+        }
+        let of_trade = given
+            .expect
+            .iter()
+            .filter(|expect| matches!(expect, Expect::Community(_)));
         let case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),
@@ -96,6 +133,9 @@ impl Template {
             rules: given.rules,
             timing: cluster.map(|cluster| cluster.timing).or(given.timing),
             programs: given.programs.clone(),
+            settings: given.settings,
+            trade: given.trade.clone(),
+            expect: of_trade.cloned().collect(),
             ..RunSpec::default()
         };
         let has_faults = !given.steps.is_empty()
@@ -104,7 +144,8 @@ impl Template {
             || given.rough
             || given.lying_disks;
         Ok(Template {
-            has_dropped: has_faults || !given.expect.is_empty(),
+            has_dropped: has_faults || given.expect != case.expect,
+            settings_note: settings_note(&case)?,
             is_users: file.is_some(),
             cluster_note,
             case,
@@ -126,7 +167,12 @@ impl Template {
         let settled_ms = certificates_ms(self.case.nodes as usize) * limits_percent(self.case.grace_ms())
             / 100
             + MARGIN_MS;
-        let own_ms = if self.is_users { self.case.duration_ms } else { 0 };
+        let idle_ms = self.case.trade.as_ref().map_or(0, |trade| trade.start_ms);
+        let own_ms = if self.is_users {
+            self.case.duration_ms - idle_ms
+        } else {
+            0
+        };
         (start_ms, start_ms + settled_ms.max(own_ms))
     }
 
@@ -169,6 +215,9 @@ impl Template {
         for program in &mut case.programs {
             program.start_ms = Some(start_ms + PROGRAM_DELAY_MS + program.start_ms.unwrap_or(0));
         }
+        if let Some(trade) = &mut case.trade {
+            trade.start_at(start_ms);
+        }
         case.expect.insert(0, Expect::Leads(LEADER, start_ms - 1));
         case.title = format!("{} in the topology {}", self.case.title, topology.name());
         case
@@ -185,7 +234,11 @@ mod tests {
             env!("CARGO_MANIFEST_DIR"),
             "/programs/retry/scenario.toml"
         ));
-        for file in [None, Some(with_program)] {
+        let with_trade = Path::new(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/scenarios/ppa-partition.toml"
+        ));
+        for file in [None, Some(with_program), Some(with_trade)] {
             let template = Template::new(file, None, Some(3), None).expect("a valid scenario");
             assert_eq!(template.has_dropped, file.is_some());
             for topology in Topology::all(3, true) {

@@ -85,10 +85,17 @@ impl Run {
         let violation = outcome.outcome.violations.first();
         let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
         let failure = violation.or(outcome.unmet.into_iter().next());
-        // A user's clients needn't write, trade or seal, but the probes do.
-        let (unchecked, lacks) = lack_of_evidence(period.as_ref(), delivered_wh, outcome.nodes_agree)
-            .filter(|_| !template.is_users && failure.is_none())
-            .unzip();
+        let lack = if failure.is_some() {
+            None
+        } else if template.case().trade.is_some() {
+            period.as_ref().and_then(lack_of_writes)
+        } else if template.is_users {
+            // A user's clients needn't write, trade or seal, but the probes do.
+            None
+        } else {
+            lack_of_evidence(period.as_ref(), delivered_wh, outcome.nodes_agree)
+        };
+        let (unchecked, lacks) = lack.unzip();
         let failure = failure.or(unchecked.map(str::to_owned));
         Run {
             topology,
@@ -128,6 +135,18 @@ impl Run {
             "availability": self.availability,
         })
     }
+}
+
+/// Like [`lack_of_evidence`], for the clients of a trade. They write at every node throughout, but need not deliver anything.
+fn lack_of_writes(period: &Period) -> Option<(&'static str, Expect)> {
+    if Course::of(period.writes) != Course::NotShown {
+        return None;
+    }
+    let [(_, went_on), _] = PROMISE_COUNTERS;
+    Some((
+        "the trade's writes stopped where they are promised",
+        Expect::AtLeast(1, went_on.to_owned()),
+    ))
 }
 
 /// Says what the probes should have shown in a topology, but didn't, and returns the expectation that asks a scenario for it.
@@ -222,14 +241,27 @@ impl Summary<'_> {
         notes.extend(self.template.cluster_note.clone());
         notes.extend(case.timing_notes());
         notes.extend(case.rules_note());
+        notes.extend(self.template.settings_note.clone());
+        if case.trade.is_some() {
+            notes.push("The meters stayed at their nodes. Topologies that differ only in the followers' numbers ran once.".to_owned());
+        }
         if case.has_programs() {
             notes.push(
                 "The nodes were taken as interchangeable. A program that treats them differently may fail under another numbering."
                     .to_owned(),
             );
         }
+        if !case.expect.is_empty() {
+            notes.push(format!(
+                "Each topology had to meet: {}.",
+                checkers::wording::list(&case.expect)
+            ));
+        }
         if self.template.has_dropped {
-            notes.push("The scenario's own faults and expectations were left out.".to_owned());
+            let other = if case.expect.is_empty() { "" } else { "other " };
+            notes.push(format!(
+                "The scenario's own faults and {other}expectations were left out."
+            ));
         }
         notes
     }

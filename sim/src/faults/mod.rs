@@ -7,6 +7,7 @@ pub mod duration;
 pub(crate) mod in_force;
 mod leader;
 mod line;
+mod links;
 mod rare;
 mod sites;
 pub(crate) mod spans;

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use checkers::wording::{list, nodes};
+
 use super::timeline::{Event, EventKind, Timeline};
 use super::{BLINK_MS, Fault, LinkKind, STRAND_HEALS_MS};
 use crate::support::trace::Origin;
@@ -13,6 +15,19 @@ pub(crate) struct Span {
     /// In virtual milliseconds. It is empty for a fault without a duration, such as a reset.
     pub(crate) lasts: Range<u64>,
     pub(crate) faults: Vec<Fault>,
+}
+
+impl Span {
+    /// Its faults in words, for headings.
+    pub(crate) fn describe(&self) -> String {
+        list(self.faults.iter().map(|fault| match fault {
+            Fault::Partition(side) if side.len() == 1 => {
+                format!("{} is cut off from the other nodes", nodes(side))
+            }
+            Fault::Partition(side) => format!("{} are cut off from the other nodes", nodes(side)),
+            fault => fault.to_string(),
+        }))
+    }
 }
 
 impl Fault {

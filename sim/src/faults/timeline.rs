@@ -341,7 +341,8 @@ pub(crate) fn note_of_cluster(what: EventKind) {
     add(trace::current().0, Origin::World, what);
 }
 
-fn add(at_ms: u64, who: Origin, what: EventKind) {
+/// Adds an event, which must not be earlier than the last.
+pub(crate) fn add(at_ms: u64, who: Origin, what: EventKind) {
     CURRENT.with(|current| {
         if let Some(timeline) = &mut *current.borrow_mut() {
             if let (Origin::Node(node), EventKind::Up) = (who, &what) {

@@ -18,6 +18,7 @@ use server::gateway::{Backend as _, Gateway};
 use server::start::{NodeConfig, start};
 use tokio::time::{sleep, timeout};
 
+use crate::case::settings::NodeSettings;
 use crate::case::{Case, RunSpec};
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
@@ -272,9 +273,10 @@ impl ClusterSetup {
         let grace_epochs = rng.below(3);
         // With small segments, the log is purged while clients work.
         let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
+        let has_users_requests = case.has_programs() || case.trade.is_some();
         // The actors' maximum backlog is a multiple of this limit.
         let body_bytes =
-            match rng.chance(PerMillion::percent(50)) || case.mix.is_large() || case.has_programs() {
+            match rng.chance(PerMillion::percent(50)) || case.mix.is_large() || has_users_requests {
                 true => 8 << 20,
                 false => SMALL_BODY,
             };
@@ -282,8 +284,7 @@ impl ClusterSetup {
         let cache_statements = rng.pick(&[0, 50, 300_000]);
         // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.
         let batch_bytes = rng.pick(&[4 << 10, 2 << 20]);
-        let _ = writeln!(
-            text,
+        let drawn = format!(
             "[log]\nsnapshot_after_entries = {snapshot_after_entries}\nkeep_entries = {keep_entries}\nsegment_bytes = {segment_bytes}\n\
              batch_bytes = {batch_bytes}\n\
              [archive]\nafter_epochs = {after_epochs}\nkeep_seals = {keep_seals}\nmost_seals = {most_seals}\n\
@@ -292,6 +293,9 @@ impl ClusterSetup {
              [timing]\nrequest_ms = {request_ms}\n\
              [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
         );
+        if case.settings == NodeSettings::Drawn {
+            text += &drawn;
+        }
         let mut cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
         cluster.timing = case.timing.map_or(cluster.timing, |own| own.0);
         let mut genesis = Genesis {

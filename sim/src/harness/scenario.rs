@@ -16,6 +16,7 @@ use server::base::config::Timing;
 use crate::case::report::Report;
 use crate::case::run_report::RunReport;
 use crate::case::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
+use crate::case::trade_result::TradeResult;
 use crate::case::{Case, RunSpec};
 use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
@@ -91,6 +92,9 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     })?;
     run.check_at_rest();
     let mut result = run.begin_report();
+    if let Some(own) = &run.trade {
+        result.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut result.report);
+    }
     run.check_encryption();
     run.count_coverage();
     run.conclude(&mut result.report);
@@ -108,6 +112,7 @@ struct Run<'a> {
     rest: Rest,
     dishonest: Dishonest,
     case: &'a RunSpec,
+    trade: Option<workload::OwnTrade>,
     /// Virtual time after the last fault within which the clients must finish.
     time_limit_ms: u64,
     first_violation_ms: Option<u64>,
@@ -154,12 +159,15 @@ impl<'a> Run<'a> {
             roster,
             Arc::clone(&view),
         );
-        let time_limit_ms = time_limit_ms(&options, &final_faults, observer.grace_ms);
+        let time_limit_ms = time_limit_ms(&options, &final_faults, observer.grace_ms) + case.trade_work_ms();
 
         let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
         let setup_for_keys = setup.clone();
         let rest = Rest::default();
+        let trade = case.trade.as_ref().map(workload::OwnTrade::new);
         let settings = workload::ClusterSettings {
+            trade: trade.clone(),
+            is_real: false,
             rules: case.rules,
             extra_patience: Duration::from_millis(2 * case.grace_ms().saturating_sub(WIDE_AREA_GRACE_MS)),
         };
@@ -212,6 +220,7 @@ impl<'a> Run<'a> {
             rest,
             dishonest: Dishonest::new(case),
             case,
+            trade,
             time_limit_ms,
             first_violation_ms: None,
             history,
@@ -298,6 +307,7 @@ impl<'a> Run<'a> {
         let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
         result.add_programs(self.programs.finish(self.world.now_ms()));
         result.deliveries = std::mem::take(&mut self.observer.deliveries);
+        result.drawn_settings = self.case.drawn_settings(&self.setup.cluster);
         let report = &mut result.report;
         report.add_lasting(self.observer.lasting_periods(), &result.deliveries);
         self.dishonest.add_to(report);
@@ -444,7 +454,7 @@ fn time_limit_ms(options: &workload::Options, final_faults: &FinalPhaseFaults, g
 }
 
 /// Adds the clients' counters to the report.
-fn count_history(report: &mut Report, history: &History) {
+pub(crate) fn count_history(report: &mut Report, history: &History) {
     report.count("operations", history.operations.len() as u64);
     report.count("reads", history.reads.len() as u64);
     report.count("seals seen", history.seals.len() as u64);

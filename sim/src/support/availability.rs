@@ -6,7 +6,7 @@ use checkers::wording::nodes;
 use serde::{Deserialize, Serialize};
 
 /// The names of the two kinds of [`Wait`].
-const OUTAGE: &str = "longest time in which clients tried and no write was acknowledged";
+const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const CERTIFICATE: &str = "longest wait for a certificate after a seal";
 
 /// A time in which something was awaited.
@@ -27,6 +27,14 @@ impl std::fmt::Display for Wait {
     }
 }
 
+/// A time in which one node confirmed none of its clients' writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct WaitAtNode {
+    pub(crate) node: u64,
+    #[serde(flatten)]
+    pub(crate) wait: Wait,
+}
+
 /// A message that nodes logged as a warning or an error.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Warning {
@@ -39,35 +47,50 @@ pub(crate) struct Warning {
 pub(crate) struct Availability {
     /// `None` if no client wrote.
     pub(crate) longest_outage: Option<Wait>,
-    /// The nodes at which writes failed in that time. Few clients that all wait at one cut-off node make an outage too.
+    /// The nodes at which writes failed in that time.
     pub(crate) outage_nodes: BTreeSet<u64>,
+    /// The longest wait at a node that was cut off or down while a majority existed elsewhere, which is no outage of the cluster.
+    pub(crate) longest_cut_off_wait: Option<WaitAtNode>,
     /// `None` if nothing was sealed, or if this kind of run doesn't record blocks.
     pub(crate) longest_certificate_wait: Option<Wait>,
     pub(crate) elections: u64,
     pub(crate) commonest_warning: Option<Warning>,
+    /// Whether the run didn't collect the nodes' warnings.
+    #[serde(skip)]
+    pub(crate) ignores_warnings: bool,
 }
 
 impl Availability {
     /// One line for each figure that was measured.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let outage = self
-            .longest_outage
-            .map(|wait| match self.outage_nodes.is_empty() {
-                true => format!("{OUTAGE}: {wait}"),
-                false => format!("{OUTAGE}: {wait}; writes failed at {}", nodes(&self.outage_nodes)),
-            });
-        let certificate = self
-            .longest_certificate_wait
-            .map(|wait| format!("{CERTIFICATE}: {wait}"));
-        let waits = outage.into_iter().chain(certificate);
-        let warning = match &self.commonest_warning {
-            Some(Warning { message, count }) => format!("the nodes' commonest warning, {count} ×: {message}"),
-            None => "the nodes logged no warning".to_owned(),
-        };
-        let elections = format!("elections, including the first: {}", self.elections);
-        waits
-            .chain([elections, warning.replace(char::is_control, " ")])
-            .collect()
+        let mut lines = Vec::new();
+        match self.longest_outage {
+            Some(wait) if self.outage_nodes.is_empty() => lines.push(format!("{OUTAGE}: {wait}")),
+            Some(wait) => lines.push(format!(
+                "{OUTAGE}: {wait}; writes failed at {}",
+                nodes(&self.outage_nodes)
+            )),
+            None => {}
+        }
+        if let Some(WaitAtNode { node, wait }) = self.longest_cut_off_wait {
+            lines.push(format!(
+                "longest wait at a node that was cut off or down: {wait}, at n{node}"
+            ));
+        }
+        if let Some(wait) = self.longest_certificate_wait {
+            lines.push(format!("{CERTIFICATE}: {wait}"));
+        }
+
+        lines.push(format!("elections, including the first: {}", self.elections));
+        if let Some(Warning { message, count }) = &self.commonest_warning {
+            let message = message.replace(char::is_control, " ");
+            lines.push(format!(
+                "most frequent warning in the nodes' logs: {message} ({count} ×)"
+            ));
+        } else if !self.ignores_warnings {
+            lines.push("the nodes logged no warning".to_owned());
+        }
+        lines
     }
 }
 

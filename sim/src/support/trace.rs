@@ -18,6 +18,8 @@ const RECENT_LINES: usize = 400;
 
 thread_local! {
     static CURRENT: RefCell<Option<Trace>> = const { RefCell::new(None) };
+    /// The clock of a run with real processes, which has no trace.
+    static REAL_CLOCK: RefCell<Option<Box<dyn Fn() -> u64>>> = const { RefCell::new(None) };
 }
 
 struct Trace {
@@ -109,13 +111,35 @@ pub fn enter(now_ms: u64, who: Origin) {
     });
 }
 
+/// Makes [`current`] read this clock while no trace is active, until the result is dropped.
+pub(crate) fn use_clock(now_ms: impl Fn() -> u64 + 'static) -> ClockGuard {
+    REAL_CLOCK.set(Some(Box::new(now_ms)));
+    ClockGuard
+}
+
+/// See [`use_clock`].
+pub(crate) struct ClockGuard;
+
+impl Drop for ClockGuard {
+    fn drop(&mut self) {
+        REAL_CLOCK.set(None);
+    }
+}
+
+fn current_without_trace() -> (u64, Origin) {
+    REAL_CLOCK.with_borrow(|clock| match clock {
+        Some(now_ms) => (now_ms(), Origin::Clients),
+        None => (0, Origin::World),
+    })
+}
+
 /// Returns the current virtual time in milliseconds and the current origin.
 pub fn current() -> (u64, Origin) {
     CURRENT.with(|current| {
         current
             .borrow()
             .as_ref()
-            .map_or((0, Origin::World), |trace| (trace.now_ms, trace.who))
+            .map_or_else(current_without_trace, |trace| (trace.now_ms, trace.who))
     })
 }
 

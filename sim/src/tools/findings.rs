@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use checkers::wording::{self, counted, list, short};
+use checkers::wording::{self, counted, short};
 use ledger::state::rules_version::NEWEST;
 
+use super::trade_findings;
 use crate::case::agreement::{Agreement, AroundFault, Blocks, Newest};
 use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
+use crate::case::settings;
 use crate::case::verdict::Verdict;
 
 /// Follows the number of deliveries that were compared.
@@ -40,10 +42,22 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
     agreement.extend(tables.flat_map(agreement_tables));
     let sections = [
         (
+            SETTINGS,
+            if lists_faults {
+                drawn_settings(assessment)
+            } else {
+                Vec::new()
+            },
+        ),
+        (
             "Nodes left out",
             left_out.map(|(node, why)| format!("n{node}: {why}")).collect(),
         ),
         (TRADES, trades(assessment)),
+        (
+            trade_findings::CORRECTIONS,
+            trade_findings::corrections(assessment),
+        ),
         ("Agreement", agreement),
         (AVAILABILITY, assessment.availability.lines()),
         (
@@ -86,9 +100,11 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
 fn rules(assessment: &Assessment) -> String {
     match assessment.report.counts.get("rules") {
         None | Some(0) => String::new(),
-        Some(rules) if *rules == u64::from(NEWEST) => format!("The cluster ran under rules {rules}.\n\n"),
+        Some(rules) if *rules == u64::from(NEWEST) => {
+            format!("The cluster used the current settlement rules (version {rules}).\n\n")
+        }
         Some(rules) => format!(
-            "The cluster ran under rules {rules}. To test the newest, write `rules = {NEWEST}` at the top of a scenario.\n\n"
+            "The cluster used older settlement rules (version {rules}). To test the current ones, write `rules = {NEWEST}` at the top of a scenario.\n\n"
         ),
     }
 }
@@ -161,12 +177,27 @@ pub(super) fn event(line: &Line) -> String {
 }
 
 /// The heading of the availability.
-pub(super) const AVAILABILITY: &str = "Availability in virtual time, without the final checks";
+pub(super) const AVAILABILITY: &str = "Availability";
 /// The heading of [`trades`].
-pub(super) const TRADES: &str = "PPAs, in merit order";
+pub(super) const TRADES: &str = "PPAs";
 
-/// What each PPA delivered, if there are only a few.
+/// The heading of [`drawn_settings`].
+pub(super) const SETTINGS: &str = "Settings that the seed chose";
+
+/// The settings that differ from a real node's, and how to avoid that.
+pub(super) fn drawn_settings(assessment: &Assessment) -> Vec<String> {
+    let mut lines = Vec::from_iter(assessment.drawn_settings.iter().map(ToString::to_string));
+    if !lines.is_empty() {
+        lines.push(settings::ADVICE.to_owned());
+    }
+    lines
+}
+
+/// What each PPA delivered, if they are the scenario's own or there are only a few.
 pub(super) fn trades(assessment: &Assessment) -> Vec<String> {
+    if let Some(trade) = assessment.trade {
+        return trade_findings::deliveries(trade);
+    }
     let ppas = assessment.agreement.iter().flat_map(|agreement| &agreement.ppas);
     Vec::from_iter(ppas.map(|ppa| {
         let (id, seller, buyer) = (&ppa.id, &ppa.seller, &ppa.buyer);
@@ -218,7 +249,7 @@ pub(super) fn table_legend(agreement: &Agreement) -> Option<&'static str> {
     let mut nodes = agreement.at_end.values();
     let has_deliveries = nodes.any(|newest| newest.delivered_wh.is_some());
     has_deliveries.then_some(
-        "a cell has the number and digest of a node's newest block, and what its sealed PPAs had delivered",
+        "the tables show each node's newest block, its digest in brackets, and the PPA energy sealed so far",
     )
 }
 
@@ -227,8 +258,8 @@ pub(super) fn fault_heading(fault: &AroundFault) -> String {
     let (from, until) = (seconds(fault.from_ms), seconds(fault.until_ms));
     let made = counted(fault.seals_made, "seal(s)");
     format!(
-        "{made} made from {from} to {until}, during: {}",
-        list(&fault.faults)
+        "from {from} to {until}, {}; {made} made in that time",
+        fault.description
     )
 }
 
@@ -259,7 +290,7 @@ pub(super) fn uncertified(fault: &AroundFault) -> Vec<String> {
 /// The headings and rows of the nodes' newest blocks around a fault.
 pub(super) fn fault_table(fault: &AroundFault) -> Vec<Vec<String>> {
     let after = format!("after, at {}", seconds(fault.after_ms));
-    let headings = ["newest block", "before", "during", &after].map(str::to_owned);
+    let headings = ["nodes", "before", "during", &after].map(str::to_owned);
     let mut table = vec![headings.into()];
     table.extend(rows(&[&fault.before, &fault.during, &fault.after]));
     table
@@ -286,12 +317,16 @@ fn cell(newest: Option<&Newest>) -> String {
     let block = newest.block.zip(newest.digest.as_deref());
     let block = block.map_or("no block".to_owned(), |(index, digest)| {
         let delivered = newest.delivered_wh.map(|wh| format!(", {wh} Wh"));
-        format!("{index} {}{}", short(digest), delivered.unwrap_or_default())
+        format!(
+            "block {index} ({}){}",
+            short(digest),
+            delivered.unwrap_or_default()
+        )
     });
     if newest.running {
         block
     } else {
-        format!("{block} (down)")
+        format!("{block}, down")
     }
 }
 

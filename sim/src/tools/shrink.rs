@@ -21,7 +21,7 @@ use crate::workload::Mix;
 /// Minimizes a failing seed or case.
 #[derive(Args, Clone, Debug)]
 pub struct ShrinkArgs {
-    /// A failing case file.
+    /// A failing case file, or the name of a built-in example.
     #[arg(required_unless_present = "seed")]
     pub file: Option<PathBuf>,
     /// A failing seed.
@@ -402,8 +402,13 @@ impl Shrinker<'_> {
         if self.at_ms < current {
             ends.insert(0, self.at_ms + 1);
         }
+        let min_ms = self
+            .case
+            .trade
+            .as_ref()
+            .map_or(1_000, |trade| trade.last_ms() + 1);
         for end in ends {
-            let end = end.max(1_000);
+            let end = end.max(min_ms);
             if end < self.case.duration_ms
                 && self.try_edit("shorter", |case| {
                     case.duration_ms = end;
@@ -435,8 +440,8 @@ impl Shrinker<'_> {
     }
 
     fn remove_nodes(&mut self) {
-        // A program may rely on each of its addresses.
-        if self.case.has_programs() {
+        // A program may rely on each of its addresses, and a trade's meters have their nodes.
+        if self.case.has_programs() || self.case.trade.is_some() {
             return;
         }
         for nodes in [1, 3, 4, 5, 6, 7] {

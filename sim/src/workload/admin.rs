@@ -73,6 +73,16 @@ pub struct Admin {
 impl Admin {
     /// Executes all orders, then submits some that must be refused.
     pub async fn work(&mut self) {
+        let renewed = self.execute_orders().await;
+        for (action, what) in self.invalid_actions(&renewed) {
+            if self.submit(action, "an order that had to be refused").await {
+                self.history.lock().oddities.push((self.time.now_ms(), what));
+            }
+        }
+    }
+
+    /// Executes all orders, and returns how often each node got a new key.
+    pub(super) async fn execute_orders(&mut self) -> BTreeMap<u64, u64> {
         let (mut renewed, mut failed) = (BTreeMap::new(), false);
         let mut orders = std::mem::take(&mut self.orders);
         let mut on_leader = Vec::new();
@@ -132,11 +142,7 @@ impl Admin {
             }
             self.load.roster.lock().open -= 1;
         }
-        for (action, what) in self.invalid_actions(&renewed) {
-            if self.submit(action, "an order that had to be refused").await {
-                self.history.lock().oddities.push((self.time.now_ms(), what));
-            }
-        }
+        renewed
     }
 
     /// If an order names the leader, waits until the world has found one and inserts its id. `earlier` collects such orders. An order

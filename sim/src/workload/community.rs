@@ -99,11 +99,20 @@ impl Community {
     /// The community if probes are the only clients: their assets, and a meter without contracts for the final checks to write to.
     /// Every delivery of the run is then one of the probes'.
     pub(super) fn of_probes() -> Self {
-        const METER: &str = "street-light";
-        let assets = std::iter::once(METER).chain(PROBED_METERS.map(|(meter, _)| meter));
+        Community::around("street-light", &PROBED_METERS.map(|(meter, _)| meter))
+    }
+
+    /// The community beside a scenario's own trade. It has none of the user's names, because the final checks write to its meters,
+    /// cancel its contracts, and search for its assets by regular expressions.
+    pub(super) fn of_trade() -> Self {
+        Community::around(crate::trade::FINAL_CHECKS_METER, &[])
+    }
+
+    fn around(meter: &str, other_assets: &[&str]) -> Self {
+        let assets = std::iter::once(meter).chain(other_assets.iter().copied());
         Community {
             meters: vec![Member {
-                id: METER.to_owned(),
+                id: meter.to_owned(),
                 produces: false,
             }],
             assets: assets.clone().map(str::to_owned).collect(),

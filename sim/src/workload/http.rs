@@ -115,6 +115,8 @@ impl fmt::Display for NoResponse {
 pub struct Http {
     /// The client's name in the history file.
     pub(super) client: String,
+    /// Whether its requests belong in that file.
+    is_recorded: bool,
     network: Arc<dyn Network>,
     open: BTreeMap<u64, SendRequest<Full<Bytes>>>,
     /// The reader token that is sent with each call.
@@ -131,9 +133,18 @@ impl Http {
     pub(crate) fn named(network: Arc<dyn Network>, client: &str) -> Self {
         Http {
             client: client.to_owned(),
+            is_recorded: true,
             network,
             open: BTreeMap::new(),
             token: None,
+        }
+    }
+
+    /// A client that only watches the nodes, and stays out of the history file.
+    pub(crate) fn unrecorded(network: Arc<dyn Network>) -> Self {
+        Http {
+            is_recorded: false,
+            ..Http::new(network)
         }
     }
 
@@ -170,7 +181,11 @@ impl Http {
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));
         }
-        let line = history_file::Request::begin(&self.client, node, action, key, body);
+        let line = if self.is_recorded {
+            history_file::Request::begin(&self.client, node, action, key, body)
+        } else {
+            None
+        };
         let result = tokio::select! {
             biased;
             result = self.send(node, request.body(Full::new(content)), deadline) => result,

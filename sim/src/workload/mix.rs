@@ -211,6 +211,14 @@ impl Mix {
         mix
     }
 
+    /// The mix of a scenario with its own trade. It has no service, and nothing that shrinking could remove.
+    pub(crate) fn of_trade() -> Self {
+        let mut mix = Mix::default();
+        mix.weights.fill(0);
+        mix["settle"] = 1;
+        mix
+    }
+
     /// The mix of a seed with several parties, which has a market.
     pub(crate) fn of_parties() -> Self {
         let mut mix = Mix {

@@ -17,6 +17,7 @@ pub(crate) mod genesis;
 pub mod http;
 mod mix;
 mod operations;
+mod own_trade;
 pub mod parties;
 mod probes;
 mod readiness;
@@ -45,6 +46,7 @@ use self::client::Client;
 pub(crate) use self::client::{attempt_of, check_response, lacks_leader, record_attempt, record_seals};
 use self::community::Community;
 pub use self::mix::Mix;
+pub(crate) use self::own_trade::OwnTrade;
 use self::rest::{Goal, Rest};
 pub(crate) use self::services::Trader;
 use self::stand_in::Activity;
@@ -125,12 +127,16 @@ impl Options {
 }
 
 /// What the clients need to know of the cluster, besides the public [`Options`].
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct ClusterSettings {
     /// The rules that the genesis names.
     pub(crate) rules: Option<u32>,
     /// How much longer than usual the final checks wait for a leader. The usual time suffices for `network = "wan"`.
     pub(crate) extra_patience: Duration,
+    /// The scenario's own trade, whose clients replace all others.
+    pub(crate) trade: Option<OwnTrade>,
+    /// Whether a scenario runs on real processes, whose keys don't follow from the seed and whose disks no harness watches.
+    pub(crate) is_real: bool,
 }
 
 impl ClusterSettings {
@@ -138,6 +144,8 @@ impl ClusterSettings {
         ClusterSettings {
             rules: options.mix.split_rules().1,
             extra_patience: Duration::ZERO,
+            trade: None,
+            is_real: false,
         }
     }
 }
@@ -160,10 +168,16 @@ pub(crate) fn program_with(
     Rc::new(move |machine: Machine| {
         let gateway = crate::workload::genesis::key(load.seed, "gateway", 0);
         let (load, history) = (Arc::clone(&load), Arc::clone(&history));
-        let mut workload = Workload::new(load, gateway, Arc::new(machine.network), machine.time, history);
+        let mut workload = Workload::new(
+            load,
+            settings.clone(),
+            gateway,
+            Arc::new(machine.network),
+            machine.time,
+            history,
+        );
         workload.services = Arc::clone(&services);
         workload.rest = rest.clone();
-        workload.settings = settings;
         Box::pin(run_phases(workload))
     })
 }
@@ -180,7 +194,23 @@ pub async fn run(
     time: Time,
     history: Arc<Mutex<History>>,
 ) -> Result<(), String> {
-    run_phases(Workload::new(load, gateway, network, time, history)).await
+    let settings = ClusterSettings::of(&load);
+    run_phases(Workload::new(load, settings, gateway, network, time, history)).await
+}
+
+/// Like [`run`], for a scenario. It also records the responses of the services.
+pub(crate) async fn run_with(
+    load: Options,
+    settings: ClusterSettings,
+    gateway: ed25519_dalek::SigningKey,
+    network: Arc<dyn raft::Network>,
+    time: Time,
+    history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
+) -> Result<(), String> {
+    let mut workload = Workload::new(Arc::new(load), settings, gateway, network, time, history);
+    workload.services = services;
+    run_phases(workload).await
 }
 
 async fn run_phases(workload: Workload) -> Result<(), String> {
@@ -191,6 +221,10 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
         let (admin, services) = futures::join!(workload.work(), workload.use_services());
         let admin = admin?;
         workload.check_membership_and_certificates(&mut verifier).await?;
+        if let Some(trade) = &workload.settings.trade {
+            workload.begin_phase("the trade's epochs are sealed again");
+            trade.seal_again(workload.client("sealer")).await?;
+        }
         workload.check_writes_and_seals(&mut verifier).await?;
         Ok::<_, String>((admin, services))
     });
@@ -204,6 +238,10 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
         admin.endorse(node).await;
     }
     workload.check_catch_up(&mut verifier, admin.as_mut()).await?;
+    if let Some(trade) = &workload.settings.trade {
+        workload.begin_phase("every node returns the trade's final bills");
+        trade.read_bills(&mut verifier).await?;
+    }
     workload.check_services(&mut verifier, services).await?;
     workload.record_final_state(&mut verifier).await?;
     workload.check_idle_cluster(&mut verifier, admin.as_mut()).await?;
@@ -229,14 +267,18 @@ struct Workload {
 impl Workload {
     fn new(
         load: Arc<Options>,
+        settings: ClusterSettings,
         gateway: ed25519_dalek::SigningKey,
         network: Arc<dyn raft::Network>,
         time: Time,
         history: Arc<Mutex<History>>,
     ) -> Self {
-        let mut community = match load.clients == 0 && load.mix.probes_from_ms.is_some() {
-            true => Community::of_probes(),
-            false => Community::draw(&mut Rng::fork(load.seed, "community")),
+        let mut community = if settings.trade.is_some() {
+            Community::of_trade()
+        } else if load.clients == 0 && load.mix.probes_from_ms.is_some() {
+            Community::of_probes()
+        } else {
+            Community::draw(&mut Rng::fork(load.seed, "community"))
         };
         if load.mix["week"] > 0 {
             community.add_week();
@@ -247,7 +289,7 @@ impl Workload {
             history,
             services: Arc::default(),
             rest: Rest::default(),
-            settings: ClusterSettings::of(&load),
+            settings,
             time,
             network,
             gateway,
@@ -317,6 +359,9 @@ impl Workload {
     async fn create_community(&self) -> Client {
         self.begin_phase("create the community");
         let mut founder = self.client("founder");
+        if self.settings.trade.is_some() {
+            return founder;
+        }
         if self.load.mix.adopts_first(self.settings.rules) {
             founder.start_with_rules_v2().await;
         }
@@ -326,6 +371,13 @@ impl Workload {
 
     /// Runs the clients, the adversary, the readiness probe and the admin concurrently. Returns the admin, if the run has one.
     async fn work(&self) -> Result<Option<Admin>, String> {
+        if let Some(trade) = &self.settings.trade {
+            self.begin_phase("the trade's PPAs, meter values and changes are confirmed");
+            let admin = async { Ok(self.run_admin().await) };
+            let ((), admin) = futures::try_join!(trade.run(|name| self.client(name)), admin)?;
+            return Ok(admin);
+        }
+
         let load = &self.load;
         self.begin_phase("work");
         let activity = Activity::new(load.clients, self.time.clone());
@@ -341,19 +393,13 @@ impl Workload {
             load: Arc::clone(load),
             history: Arc::clone(&self.history),
         };
-        let mut admin = load.orders.clone().map(|orders| self.admin("admin", orders));
-        let admin_work = async {
-            if let Some(admin) = &mut admin {
-                admin.work().await;
-            }
-        };
-        futures::join!(
+        let (.., admin) = futures::join!(
             futures::future::join_all(clients),
             self.run_stand_ins(&activity),
             self.run_probes(),
             adversary.work(load.busy_until_ms()),
             self.client("balancer").probe_readiness(load.busy_until_ms()),
-            admin_work
+            self.run_admin()
         );
         // The probes' last turns come before the faults end.
         if load.mix.probes_from_ms.is_some() {
@@ -363,6 +409,17 @@ impl Workload {
             .await;
         }
         Ok(admin)
+    }
+
+    /// Executes the admin's orders. Returns the admin if the final checks can use it.
+    async fn run_admin(&self) -> Option<Admin> {
+        let mut admin = self.admin("admin", self.load.orders.clone()?);
+        if self.settings.is_real {
+            admin.execute_orders().await;
+            return None;
+        }
+        admin.work().await;
+        Some(admin)
     }
 
     /// The nodes that are or will be members.
@@ -469,7 +526,10 @@ impl Workload {
         // A node keeps proposing a request until its own timeout, even if the client has given up. Only after that is the state stable
         // enough to compare nodes that are read one after the other.
         let own_time = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
-        self.rest.wait(Goal::Drained, DRAIN_TIME.max(own_time)).await;
+        // All requests of a trade have been answered, so real processes need not sit out that time.
+        if !(self.settings.is_real && self.settings.trade.is_some()) {
+            self.rest.wait(Goal::Drained, DRAIN_TIME.max(own_time)).await;
+        }
         self.begin_phase(AT_REST);
         verifier.collect_state().await?;
         Ok(())

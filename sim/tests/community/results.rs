@@ -192,7 +192,8 @@ fn a_report_across_midnight_has_a_chart_of_the_charge_and_room_for_its_labels() 
     costs(&folder, "--nodes 1 --out out");
     let page = folder.read("out/report.html");
     assert!(page.contains("Charge of all batteries") && page.contains("<td>stored value, EUR</td>"));
-    let labels = page
+    let (_, timeline) = page.split_once("<h2>Timeline").unwrap();
+    let labels = timeline
         .split("<text x=\"")
         .filter(|text| text.contains("fill=\"#59616b\">day "));
     let positions =

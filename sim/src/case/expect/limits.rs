@@ -5,9 +5,10 @@ use checkers::wording::{counted, list};
 
 use crate::case::RunSpec;
 use crate::case::report::Report;
+use crate::case::sidelined::{self, Sidelined};
 use crate::case::verdict::Verdict;
 use crate::faults::duration::duration;
-use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
+use crate::faults::timeline::{AttemptResult, Event, EventKind};
 
 /// Counters of the built-in clients that a report omits when they are 0, as it does with coverage states.
 const OUTCOMES: [&str; 5] = [
@@ -19,13 +20,10 @@ const OUTCOMES: [&str; 5] = [
 ];
 
 /// Checks that after every fault step and every exit of a process before `faults_end_ms`, some node acknowledges a new write within
-/// `within_ms`. Time counts only from when a client waits for a write, so that idle clients don't look like an outage.
+/// `within_ms`. Time counts only from when a client waits for a write, so that idle clients don't look like an outage. Nor do those
+/// that wait at a [sidelined] node.
 pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
-    let writes = events.iter().filter_map(|event| match &event.what {
-        EventKind::Attempt(attempt) if attempt.is_write() => Some((event.at_ms, attempt)),
-        _ => None,
-    });
-    let writes: Vec<(u64, &Attempt)> = writes.collect();
+    let writes = Sidelined::of(events).leave_out(&sidelined::writes(events));
     let end_ms = events.last().map_or(0, |event| event.at_ms);
     // The wait for a write from `from_ms` on, when it began, and whether it ended. `None` if no client waited before the faults ended.
     let wait_from = |from_ms: u64| {
@@ -166,6 +164,7 @@ mod tests {
     use super::AttemptResult::{Done, NoResponse};
     use super::*;
     use crate::faults::Fault;
+    use crate::faults::timeline::Attempt;
     use crate::support::trace::Origin;
 
     /// Judges writes, each with its start, end and result, after a partition at 1 s.

@@ -146,7 +146,7 @@ pub enum Expect {
     WritesResume(u64),
     /// `(node, sender)`: a notice of the node says that it has refused a snapshot or an archive file of the sender.
     Refuses(u64, u64),
-    /// An expectation that needs a community.
+    /// An expectation that needs a community, or the scenario's own trade.
     Community(Box<CommunityExpectation>),
     /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a [`Case`](super::Case) holds it
     /// in this form.
@@ -257,7 +257,7 @@ impl Expect {
             ["writes", "resume", "within", within] => Expect::WritesResume(time(within)?),
             ["bill", "of", ..] | ["delivery", "from", ..] => {
                 return Err(format!(
-                    "`{sentence}` needs members and contracts; expected a scenario with a [community]"
+                    "`{sentence}` needs a trade; expected a scenario with the lists `meter` and `ppa`, or with a [community]"
                 ));
             }
             _ => {

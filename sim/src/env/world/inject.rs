@@ -133,7 +133,7 @@ impl World {
             Fault::OneWay(from, to) => self.cut(fault, [(ip(*from), ip(*to))]),
             Fault::Cut(a, b) => self.cut(fault, both_ways((ip(*a), ip(*b)))),
             Fault::IsolateLeader => self.cut_off_leader(fault),
-            Fault::Ring => self.ring(fault),
+            Fault::Ring => self.cut_links(fault),
             Fault::Shatter => self.shatter(fault),
             Fault::Bridge(node) => self.bridge(fault, *node),
             Fault::Heal => {
@@ -250,11 +250,10 @@ impl World {
         self.cut_off(fault, &BTreeSet::from([leader]));
     }
 
-    /// See [`Fault::Ring`].
-    fn ring(&mut self, fault: &Fault) {
-        let node_count = self.nodes.len();
-        let next = |position: usize| (position + 1) % node_count;
-        self.cut_unless(fault, |a, b| next(a) == b || next(b) == a);
+    /// Cuts the links that a symmetric partition blocks.
+    fn cut_links(&mut self, fault: &Fault) {
+        let ids = Vec::from_iter(self.nodes.iter().map(Host::id));
+        self.cut_unless(fault, |a, b| !fault.blocks(&ids, ids[a], ids[b]));
     }
 
     /// See [`Fault::Shatter`].
@@ -271,16 +270,9 @@ impl World {
 
     /// See [`Fault::Bridge`].
     fn bridge(&mut self, fault: &Fault, node: u64) {
-        let Some(bridge) = self.nodes.iter().position(|host| host.id() == node) else {
-            return;
-        };
-
-        // The bridge belongs to neither half, so the nodes after it move up by one.
-        let half_len = (self.nodes.len() - 1) / 2;
-        let in_first_half = |position: usize| position - usize::from(position > bridge) < half_len;
-        self.cut_unless(fault, |a, b| {
-            a == bridge || b == bridge || in_first_half(a) == in_first_half(b)
-        });
+        if self.node(node).is_some() {
+            self.cut_links(fault);
+        }
     }
 
     /// See [`Fault::SlowDisk`]. Its end also releases a disk that hangs.

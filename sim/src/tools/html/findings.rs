@@ -1,10 +1,11 @@
 //! Renders the sections of an [`Assessment`] as HTML.
 
-use super::escaped;
+use super::{escaped, folded};
 use crate::case::assessment::Assessment;
 use crate::case::related;
 use crate::case::verdict::Verdict;
 use crate::tools::findings::{self, seconds};
+use crate::tools::trade_findings;
 
 /// The violations, each with the events that concern it, and the faults that never struck.
 pub(super) fn problems(assessment: &Assessment) -> String {
@@ -33,6 +34,11 @@ pub(super) fn problems(assessment: &Assessment) -> String {
 pub(super) fn agreement(assessment: &Assessment) -> String {
     let items = |lines: Vec<String>| lines.into_iter().map(|line| item(&line));
     let mut out = section(findings::TRADES, "", items(findings::trades(assessment)));
+    out += &section(
+        trade_findings::CORRECTIONS,
+        "",
+        items(trade_findings::corrections(assessment)),
+    );
     let mut summary = findings::agreement_summary(assessment);
     let legend = assessment.agreement.as_ref().and_then(findings::table_legend);
     summary.extend(legend.map(str::to_owned));
@@ -47,7 +53,7 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
             out += &format!("<p class=\"waiting\">{}</p>\n", escaped(&waiting.join(" ")));
         }
     }
-    let mut at_end = vec![vec!["newest block".to_owned(), "at the end".to_owned()]];
+    let mut at_end = vec![vec!["nodes".to_owned(), "at the end".to_owned()]];
     at_end.extend(findings::rows(&[&agreement.at_end]));
     out + &table("After the run", &at_end)
 }
@@ -66,9 +72,16 @@ pub(super) fn verdicts(assessment: &Assessment) -> String {
     let guarantees = guarantees.map(|(name, verdict)| verdict_item(name, &verdict));
     let left_out = assessment.guarantees.evidence.left_out();
     let left_out = left_out.map(|(node, why)| item(&format!("n{node}: {why}")));
+    let guarantees = format!(
+        "<ul class=\"expected\">\n{}\n</ul>",
+        Vec::from_iter(guarantees).join("\n")
+    );
+    let settings = findings::drawn_settings(assessment);
+
     section("Expectations", "expected", expectations)
-        + &section("Guarantees", "expected", guarantees)
         + &section("Nodes left out", "", left_out)
+        + &section(findings::SETTINGS, "", settings.iter().map(|line| item(line)))
+        + &folded("Guarantees", !assessment.ok, &guarantees)
 }
 
 fn verdict_item(what: &str, verdict: &Verdict) -> String {

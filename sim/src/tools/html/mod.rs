@@ -1,14 +1,21 @@
-//! Renders a run as a self-contained HTML file: verdict, violations, a timeline and the evidence.
+//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, a timeline and the evidence.
 //!
 //! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no scripts or external resources.
 
 mod findings;
+mod overview;
 mod svg;
+
+use std::io;
+use std::path::Path;
+
+use checkers::wording;
 
 use crate::case::assessment::Assessment;
 use crate::case::report::Report;
 use crate::case::run_report::RunReport;
 use crate::case::{Case, RunSpec};
+use crate::support::output::write_error;
 use crate::tools::findings::{self as text_findings, Detail, seconds};
 use crate::tools::text_report;
 
@@ -28,6 +35,12 @@ pub(crate) struct Additions {
 /// Returns the HTML report of a run.
 pub fn page(case: &Case, report: &Report) -> String {
     page_with(&case.into(), &report.clone().into(), &case.to_toml(), None)
+}
+
+/// Writes the HTML report of a run to a file.
+pub(crate) fn write(path: &Path, case: &RunSpec, run: &RunReport) -> io::Result<()> {
+    let page = page_with(case, run, &case.to_toml_for(path), None);
+    std::fs::write(path, page).map_err(|error| write_error(path, &error))
 }
 
 /// Like [`page`], with the text of a scenario file that repeats the run, and the additions of a scenario with a community.
@@ -54,35 +67,21 @@ pub(crate) fn page_with(
     if !case.about.is_empty() {
         add(&format!("<p class=\"about\">{}</p>", escaped(&case.about)));
     }
-    add(&format!(
-        "<p><b class=\"{}\">{}</b><br>seed {} · {} nodes · {} clients · {:.1} virtual seconds · {} events · \
-         trace <code>{}</code></p>",
-        if assessment.ok { "good" } else { "bad" },
-        escaped(&assessment.summary()),
-        case.seed,
-        case.nodes,
-        // Each node has a probe, which is a client too.
-        case.clients + case.mix.probes_from_ms.map_or(0, |_| case.nodes),
-        report.virtual_s,
-        report.events,
-        report.trace.get(..16).unwrap_or(&report.trace)
-    ));
+    add(&headline(&assessment));
+    let axis = additions.map(|additions| &additions.axis[..]);
+    add(&overview::draw(case, run, &assessment, axis));
+    add(&format!("<p class=\"about\">{}</p>", describe_run(case, report)));
     for note in case.timing_notes() {
         add(&format!("<p>{}</p>", escaped(&note)));
     }
     additions.iter().for_each(|additions| add(&additions.lead));
     add(&findings::problems(&assessment));
-    add("<h2>Timeline</h2>");
-    add(&svg::draw(
-        case,
-        run,
-        assessment
-            .agreement
-            .as_ref()
-            .map_or(&[], |agreement| &agreement.faults),
-        additions.map(|additions| &additions.axis[..]),
-    ));
-    add(LEGEND);
+    let faults = assessment
+        .agreement
+        .as_ref()
+        .map_or(&[][..], |agreement| &agreement.faults);
+    let timeline = svg::draw(case, run, faults, axis) + LEGEND;
+    add(&folded("Timeline", !assessment.ok, &timeline));
     additions.iter().for_each(|additions| add(&additions.section));
     add(&findings::agreement(&assessment));
     add(&findings::availability(&assessment));
@@ -103,13 +102,6 @@ pub(crate) fn page_with(
             escaped(what)
         ));
     }
-    add("</table>\n<h2>Counters</h2>\n<table>");
-    for (what, n) in &report.counts {
-        add(&format!(
-            "<tr><td class=\"number\">{n}</td><td>{}</td></tr>",
-            escaped(what)
-        ));
-    }
     add("</table>\n<h2>Details</h2>");
     add(&format!(
         "<details><summary>as text</summary><pre>{}</pre></details>",
@@ -125,6 +117,50 @@ pub(crate) fn page_with(
         escaped(source)
     ));
     out
+}
+
+/// The verdict, and whether the nodes agree.
+fn headline(assessment: &Assessment) -> String {
+    let evidence = &assessment.guarantees.evidence;
+    let seals = wording::counted(evidence.seals_compared, "seal(s)");
+    let agreement = match (assessment.nodes_agree(), &evidence.left_out_of("agreement")[..]) {
+        (Some(true), []) => format!("The nodes agree on {seals}."),
+        (Some(true), left_out) => format!(
+            "Apart from {}, the nodes agree on {seals}.",
+            wording::nodes(left_out)
+        ),
+        (Some(false), _) => "The nodes disagree.".to_owned(),
+        (None, _) => String::new(),
+    };
+
+    let class = if assessment.ok { "good" } else { "bad" };
+    format!(
+        "<p><b class=\"{class}\">{}.</b> {agreement}</p>",
+        escaped(&assessment.summary())
+    )
+}
+
+fn describe_run(case: &RunSpec, report: &Report) -> String {
+    let setup = format!(
+        "seed {} · {} nodes · {} clients",
+        case.seed,
+        case.nodes,
+        case.all_clients()
+    );
+    if report.is_real() {
+        return format!("{setup} · {:.1} seconds on real processes", report.wall_s);
+    }
+    let trace = report.trace.get(..16).unwrap_or(&report.trace);
+    format!(
+        "{setup} · {:.1} virtual seconds · {} events · trace <code>{trace}</code>",
+        report.virtual_s, report.events
+    )
+}
+
+/// A section that the reader can open and close.
+fn folded(title: &str, is_open: bool, html: &str) -> String {
+    let open = if is_open { " open" } else { "" };
+    format!("<details{open}><summary><h2>{title}</h2></summary>\n{html}\n</details>\n")
 }
 
 /// The meaning of the colours.

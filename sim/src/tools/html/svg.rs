@@ -168,11 +168,11 @@ struct Canvas {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "only used for coordinates")]
-fn to_f64(n: u64) -> f64 {
+pub(super) fn to_f64(n: u64) -> f64 {
     n as f64
 }
 
-fn tooltip(text: &str) -> String {
+pub(super) fn tooltip(text: &str) -> String {
     format!("<title>{}</title>", escaped(text))
 }
 

@@ -55,7 +55,7 @@ fn describe(result: &Result<Response, NoResponse>) -> String {
 }
 
 /// Waits until a node's process starts again. A request that it had received before a power cut gets neither a response nor a reset.
-async fn restart_of(node: u64) -> NoResponse {
+pub(super) async fn restart_of(node: u64) -> NoResponse {
     let starts = timeline::starts(node);
     while timeline::starts(node) == starts {
         tokio::time::sleep(Duration::from_millis(100)).await;

@@ -1,0 +1,161 @@
+//! Tells waits for the cluster from waits at a *sidelined* node: one that is cut off or down while a majority exists elsewhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Topology};
+
+/// A write that had waited for less than this when its node was sidelined was merely under way.
+const UNDER_WAY_MS: u64 = 1_000;
+
+/// A write, with the time at which its client stopped waiting.
+pub(super) type Write = (u64, Attempt);
+
+/// All writes of the clients, in the order in which they ended.
+pub(super) fn writes(events: &[Event]) -> Vec<Write> {
+    let writes = events.iter().filter_map(|event| match &event.what {
+        EventKind::Attempt(attempt) if attempt.is_write() => Some((event.at_ms, attempt.clone())),
+        _ => None,
+    });
+    writes.collect()
+}
+
+/// When each node was sidelined, and when there was no majority at all.
+#[derive(Default)]
+pub(super) struct Sidelined {
+    pub(super) periods: BTreeMap<u64, Vec<Range<u64>>>,
+    without_majority: Vec<Range<u64>>,
+}
+
+impl Sidelined {
+    pub(super) fn of(events: &[Event]) -> Self {
+        let topologies = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
+            EventKind::Topology(topology) => Some((event.at_ms, topology)),
+            _ => None,
+        }));
+        let ends_ms = topologies
+            .iter()
+            .skip(1)
+            .map(|(at_ms, _)| *at_ms)
+            .chain([u64::MAX]);
+
+        let mut all = Sidelined::default();
+        for ((from_ms, topology), until_ms) in topologies.iter().zip(ends_ms) {
+            let Some(nodes) = sidelined_nodes(topology) else {
+                all.without_majority.push(*from_ms..until_ms);
+                continue;
+            };
+            for node in nodes {
+                all.periods.entry(node).or_default().push(*from_ms..until_ms);
+            }
+        }
+        all
+    }
+
+    /// The parts of the writes in which they waited for the cluster, in the order in which they ended.
+    pub(super) fn leave_out(&self, writes: &[Write]) -> Vec<Write> {
+        let mut parts = Vec::from_iter(writes.iter().flat_map(|write| self.parts(write)));
+        parts.sort_by_key(|(ended_ms, _)| *ended_ms);
+        parts
+    }
+
+    fn parts(&self, (ended_ms, attempt): &Write) -> Vec<Write> {
+        let waited = attempt.asked_ms..ended_ms + 1;
+        let periods = self.periods.get(&attempt.node).into_iter().flatten();
+
+        let mut parts = Vec::new();
+        let mut rest = attempt.clone();
+        for period in periods.filter(|period| overlap(period, &waited)) {
+            if self.is_outage(&(rest.asked_ms..period.start)) {
+                let unanswered = Attempt {
+                    heard: AttemptResult::NoResponse,
+                    ..rest.clone()
+                };
+                parts.push((period.start, unanswered));
+            }
+            rest.asked_ms = period.end;
+        }
+
+        let is_whole = rest.asked_ms == attempt.asked_ms;
+        let succeeded_later = rest.heard == AttemptResult::Done && rest.asked_ms <= *ended_ms;
+        if is_whole || succeeded_later || self.is_outage(&(rest.asked_ms..*ended_ms)) {
+            parts.push((*ended_ms, rest));
+        }
+        parts
+    }
+
+    /// Whether the cluster is to blame for a wait just before or after a node was sidelined.
+    fn is_outage(&self, wait: &Range<u64>) -> bool {
+        let is_long = wait.end.saturating_sub(wait.start) >= UNDER_WAY_MS;
+        is_long || self.without_majority.iter().any(|period| overlap(period, wait))
+    }
+}
+
+pub(super) fn overlap(a: &Range<u64>, b: &Range<u64>) -> bool {
+    a.start.max(b.start) < a.end.min(b.end)
+}
+
+/// The nodes that no possible leader reaches. Returns `None` if no node could lead.
+fn sidelined_nodes(topology: &Topology) -> Option<BTreeSet<u64>> {
+    let voters = BTreeSet::from_iter(topology.voters.iter().flatten().copied());
+    let can_lead = |leader: &&u64| {
+        let reached = voters.iter().filter(|node| topology.reaches(**leader, **node));
+        topology.is_quorum(&reached.copied().collect())
+    };
+    let leaders = Vec::from_iter(voters.iter().filter(can_lead));
+    if leaders.is_empty() {
+        return None;
+    }
+
+    let mut nodes = topology.stalled.clone();
+    nodes.extend(topology.blocked.iter().map(|(_, to)| *to));
+    nodes.retain(|node| !leaders.iter().any(|leader| topology.reaches(**leader, *node)));
+    Some(nodes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AttemptResult::{Done, NoResponse};
+    use super::*;
+    use crate::support::trace::Origin;
+
+    #[test]
+    fn a_wait_at_a_sidelined_node_counts_only_while_no_majority_exists() {
+        let down: [(u64, &[u64]); 5] = [
+            (0, &[]),
+            (2_000, &[3]),
+            (4_000, &[2, 3]),
+            (4_500, &[3]),
+            (8_000, &[]),
+        ];
+        let sidelined = Sidelined::of(&down.map(|(at_ms, nodes)| Event {
+            at_ms,
+            who: Origin::World,
+            what: EventKind::Topology(Box::new(Topology {
+                voters: vec![[1, 2, 3].into()],
+                stalled: nodes.iter().copied().collect(),
+                blocked: BTreeSet::new(),
+            })),
+        }));
+
+        for (node, waited, heard, expected) in [
+            (1, 2_500..3_500, NoResponse, vec![(2_500, 3_500)]),
+            (3, 2_500..3_500, NoResponse, vec![]),
+            (3, 1_995..2_001, Done, vec![]),
+            (3, 7_000..8_010, NoResponse, vec![]),
+            (3, 500..3_000, NoResponse, vec![(500, 2_000)]),
+            (3, 1_995..8_100, Done, vec![(4_000, 4_500), (8_000, 8_100)]),
+        ] {
+            let attempt = Attempt {
+                key: String::new(),
+                node,
+                action: String::new(),
+                asked_ms: waited.start,
+                heard,
+            };
+            let parts = sidelined.leave_out(&[(waited.end, attempt)]);
+            let times = Vec::from_iter(parts.iter().map(|(ended_ms, part)| (part.asked_ms, *ended_ms)));
+            assert_eq!(times, expected, "n{node}, {waited:?}");
+        }
+    }
+}

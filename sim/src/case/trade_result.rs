@@ -1,0 +1,106 @@
+//! The result of a scenario's own trade, from the bills and journals that the nodes returned.
+
+use std::collections::BTreeMap;
+
+use checkers::Violation;
+use checkers::history::History;
+use checkers::wording::{counted, difference};
+use serde::Serialize;
+use serde_json::json;
+
+use super::RunSpec;
+use super::report::Report;
+use crate::faults::timeline::{self, EventKind};
+use crate::trade::Trade;
+use crate::trade::bills::{Bills, Delivered};
+use crate::trade::corrections::Correction;
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct PpaResult {
+    pub(crate) id: String,
+    pub(crate) seller: String,
+    pub(crate) buyer: String,
+    #[serde(flatten)]
+    pub(crate) delivered: Delivered,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct TradeResult {
+    /// In the order of the file.
+    pub(crate) ppas: Vec<PpaResult>,
+    /// What each meter owes, in millionths of the currency.
+    pub(crate) bills: BTreeMap<String, i64>,
+    /// `None` if the run ended before the journals were read.
+    pub(crate) corrections: Option<Vec<Correction>>,
+}
+
+impl TradeResult {
+    /// Compares the nodes' bills, and adds the quantities of the case's expectations to the report. Returns `None` unless there are
+    /// bills on which the nodes agree. The run's timeline must still be active.
+    pub(crate) fn measure(
+        case: &RunSpec,
+        by_node: &BTreeMap<u64, Bills>,
+        history: &History,
+        report: &mut Report,
+    ) -> Option<Self> {
+        let trade = case.trade.as_ref()?;
+        let (node, bills) = by_node.first_key_value()?;
+        if let Some((other, differing)) = by_node.iter().find(|(_, others)| *others != bills) {
+            let difference = difference(&json!(bills), &json!(differing));
+            report.violations.push(Violation {
+                at_ms: report.end_ms(),
+                checker: "agreement",
+                what: format!("n{node} and n{other} return different bills: {difference}"),
+            });
+            return None;
+        }
+
+        let nodes = counted(by_node.len() as u64, "node(s)");
+        for sentence in case.expect.iter().map(ToString::to_string) {
+            if let Some(Ok(expectation)) = trade.read_expectation(&sentence) {
+                let (value, shown) = expectation.measure(bills);
+                let evidence = format!("{nodes} billed {shown}");
+                report.add_event(EventKind::Measured {
+                    sentence,
+                    value,
+                    evidence,
+                });
+            }
+        }
+
+        let ppas = trade.ppas.iter().map(|ppa| PpaResult {
+            id: ppa.id.clone(),
+            seller: ppa.seller.clone(),
+            buyer: ppa.buyer.clone(),
+            delivered: ppa.billed(bills),
+        });
+        Some(TradeResult {
+            ppas: ppas.collect(),
+            bills: bills
+                .iter()
+                .map(|(meter, bill)| (meter.clone(), bill.due))
+                .collect(),
+            corrections: corrections(trade, history),
+        })
+    }
+}
+
+fn corrections(trade: &Trade, history: &History) -> Option<Vec<Correction>> {
+    let journals = &history.shown.values().next()?.journals;
+
+    let mut first_blocks = BTreeMap::new();
+    timeline::read_new(&mut 0, |event| {
+        if let EventKind::Sealed {
+            epoch,
+            block: Some(block),
+            ..
+        } = event.what
+        {
+            let first = first_blocks.entry(epoch).or_insert(block);
+            *first = block.min(*first);
+        }
+    });
+
+    let correction = |epoch| trade.correction(epoch, first_blocks.get(&epoch).copied(), journals);
+    Some((1..=trade.epochs).filter_map(correction).collect())
+}

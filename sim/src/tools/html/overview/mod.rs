@@ -1,0 +1,138 @@
+//! The picture at the top of a run's page: what each node had sealed, who led, and how long writes took, over one time axis.
+
+mod canvas;
+mod gap;
+mod latency;
+mod leaders;
+mod sealed;
+mod series;
+
+use self::canvas::{Anchor, Canvas, GREY, LEFT, PURPLE, WIDTH, round_step, text_width};
+use self::gap::Gap;
+use crate::case::RunSpec;
+use crate::case::assessment::Assessment;
+use crate::case::run_report::RunReport;
+use crate::faults::spans::Span;
+use crate::faults::timeline::EventKind;
+use crate::tools::findings::{seconds, shortened};
+use crate::trade::amounts::exact;
+
+/// The height of the strip that names a fault.
+const STRIP_HEIGHT: f64 = 24.0;
+
+/// Draws the picture as SVG. `axis` replaces the time axis's labels, which are seconds otherwise.
+pub(super) fn draw(
+    case: &RunSpec,
+    run: &RunReport,
+    assessment: &Assessment,
+    axis: Option<&[(u64, String)]>,
+) -> String {
+    let timeline = &run.report.timeline;
+    let left_out = assessment.guarantees.evidence.left_out_of("agreement");
+    let agreement = assessment.agreement.as_ref();
+    let gap = agreement.and_then(|agreement| Gap::widest(&agreement.faults, &left_out));
+    let spans = timeline.spans();
+    let end_ms = end_ms(case, run, gap.as_ref());
+
+    let mut panels = Canvas::new(end_ms, if spans.is_empty() { 0.0 } else { STRIP_HEIGHT });
+    let mut shown = timeline.events.iter().take_while(|event| event.at_ms <= end_ms);
+    if shown.any(|event| matches!(event.what, EventKind::NewestBlock { .. })) {
+        let series = series::sample(&timeline.events, &run.deliveries, &left_out, end_ms);
+        sealed::draw(
+            &mut panels,
+            &series,
+            run.deliveries.last_change_ms().is_some(),
+            gap.as_ref(),
+        );
+    }
+    leaders::draw(&mut panels, timeline, &timeline.nodes(case.nodes));
+    latency::draw(&mut panels, timeline);
+
+    let mut background = Canvas::new(end_ms, panels.y);
+    shade_faults(&mut background, &spans, gap.as_ref());
+    label_axis(&mut background, axis.unwrap_or(&in_seconds(end_ms)));
+
+    format!(
+        "<div class=\"overview\"><svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {:.0}\" font-size=\"13\" \
+         font-family=\"system-ui, sans-serif\" role=\"img\" aria-label=\"The nodes' results, the leaders and the writes over time\">\n{}{}</svg></div>",
+        panels.y + 28.0,
+        background.svg,
+        panels.svg
+    )
+}
+
+/// The picture covers the scenario. It reaches into the final checks only to show a catch-up, a trade's last correction or a violation.
+fn end_ms(case: &RunSpec, run: &RunReport, gap: Option<&Gap>) -> u64 {
+    let mut last_ms = run.report.violations.first().map(|violation| violation.at_ms);
+    if let Some(gap) = gap.filter(|gap| gap.closed.is_some()) {
+        last_ms = last_ms.max(Some(gap.fault.after_ms));
+    }
+    if case.trade.is_some() {
+        last_ms = last_ms.max(run.deliveries.last_change_ms());
+    }
+
+    let with_margin_ms = last_ms.map_or(0, |ms| ms + ms / 20);
+    case.duration_ms
+        .max(with_margin_ms)
+        .min(run.report.end_ms())
+        .max(1)
+}
+
+/// Shades all faults down to the canvas's cursor. Names the one with the widest gap, or else the longest.
+fn shade_faults(canvas: &mut Canvas, spans: &[Span], gap: Option<&Gap>) {
+    let named = match gap {
+        Some(gap) => spans
+            .iter()
+            .find(|span| span.lasts == (gap.fault.from_ms..gap.fault.until_ms)),
+        None => spans.iter().max_by_key(|span| span.lasts.end - span.lasts.start),
+    };
+    let Some(named) = named else { return };
+
+    let title = |span: &Span| {
+        format!(
+            "{}, {} to {}",
+            span.describe(),
+            seconds(span.lasts.start),
+            seconds(span.lasts.end)
+        )
+    };
+    for span in spans {
+        canvas.bar(
+            &span.lasts,
+            STRIP_HEIGHT,
+            canvas.y - STRIP_HEIGHT,
+            "#f7f3fb",
+            &title(span),
+        );
+    }
+    canvas.bar(&named.lasts, 0.0, canvas.y, "#efe7f7", &title(named));
+    canvas.bar(&named.lasts, 0.0, STRIP_HEIGHT, "#dfd0ee", &title(named));
+
+    let middle = canvas.x(named.lasts.start.midpoint(named.lasts.end));
+    canvas.label(
+        middle,
+        16.5,
+        Anchor::Middle,
+        PURPLE,
+        &shortened(&named.describe(), 110),
+    );
+}
+
+fn in_seconds(end_ms: u64) -> Vec<(u64, String)> {
+    let step_ms = round_step(end_ms, 16);
+    let times_ms = (0..=end_ms / step_ms).map(|step| step * step_ms);
+    times_ms
+        .map(|at_ms| (at_ms, format!("{} s", exact(at_ms.cast_signed(), 3, 0))))
+        .collect()
+}
+
+fn label_axis(canvas: &mut Canvas, labels: &[(u64, String)]) {
+    let mut next_free_x = LEFT;
+    for (at_ms, label) in labels {
+        let x = canvas.x(*at_ms);
+        if x >= next_free_x && *at_ms <= canvas.end_ms {
+            canvas.text(x, canvas.y + 20.0, Anchor::Middle, GREY, label);
+            next_free_x = x + text_width(label) + 16.0;
+        }
+    }
+}

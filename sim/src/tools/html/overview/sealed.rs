@@ -1,0 +1,191 @@
+//! The first panel: a line for what each node had sealed.
+
+use std::collections::BTreeMap;
+
+use checkers::wording::nodes;
+
+use super::canvas::{Anchor, BLUE, Canvas, PURPLE, RED, RIGHT, label_width, round_step, swatch};
+use super::gap::Gap;
+use super::series::{Sample, Standing, plotted};
+use crate::tools::html::svg::{to_f64, tooltip};
+use crate::trade::amounts::exact;
+
+const HEIGHT: f64 = 220.0;
+const GREEN: &str = "#00704f";
+
+/// Each kind of line with its colour, thickness and meaning. The thinner ones come later, so that they stay visible.
+const LINES: [(Standing, &str, f64, &str); 3] = [
+    (Standing::Current, "#56b4e9", 5.0, "same digest"),
+    (Standing::Behind, PURPLE, 2.0, "behind"),
+    (Standing::Differs, RED, 2.0, "different digest"),
+];
+
+/// The vertical axis.
+struct Scale {
+    is_energy: bool,
+    max: u64,
+    bottom: f64,
+}
+
+impl Scale {
+    fn y(&self, value: u64) -> f64 {
+        self.bottom - HEIGHT * to_f64(value.min(self.max)) / to_f64(self.max)
+    }
+
+    fn format(&self, value: u64) -> String {
+        if !self.is_energy {
+            return format!("block {value}");
+        }
+        let (unit, digits) = if self.max < 10_000_000 {
+            ("kWh", 3)
+        } else {
+            ("MWh", 6)
+        };
+        format!("{} {unit}", exact(value.cast_signed(), digits, 0))
+    }
+}
+
+pub(super) fn draw(
+    canvas: &mut Canvas,
+    series: &BTreeMap<u64, Vec<Sample>>,
+    is_energy: bool,
+    gap: Option<&Gap>,
+) {
+    let samples = || series.values().flatten();
+    let used = LINES
+        .iter()
+        .filter(|(standing, ..)| samples().any(|sample| sample.standing == *standing));
+    let legend = Vec::from_iter(
+        used.map(|&(_, colour, thickness, meaning)| (swatch(colour, thickness), meaning.to_owned())),
+    );
+    canvas.heading(
+        if is_energy {
+            "PPA energy sealed on each node"
+        } else {
+            "Newest block on each node"
+        },
+        &legend,
+    );
+
+    // Leave room for a label above the highest line.
+    let highest = samples().map(|sample| sample.value).max().unwrap_or(0);
+    let span = highest + highest / 12 + 1;
+    let step = round_step(span, 7);
+    let scale = Scale {
+        is_energy,
+        max: span.next_multiple_of(step),
+        bottom: canvas.y + HEIGHT,
+    };
+    for value in (0..=scale.max / step).map(|line| line * step) {
+        canvas.grid_line(scale.y(value), &scale.format(value));
+    }
+
+    for (standing, colour, thickness, meaning) in LINES {
+        for (node, samples) in series {
+            let path = path(canvas, &scale, samples, standing);
+            if !path.is_empty() {
+                let title = tooltip(&format!("n{node}: {meaning}"));
+                canvas.add(&format!(
+                    r#"<path d="{path}" fill="none" stroke="{colour}" stroke-width="{thickness}" stroke-linejoin="round">{title}</path>"#
+                ));
+            }
+        }
+    }
+
+    if let Some(gap) = gap {
+        annotate_gap(canvas, &scale, gap);
+    }
+    annotate_difference(canvas, &scale, series);
+    canvas.y = scale.bottom + 20.0;
+}
+
+/// The steps of a node's line while it had this standing.
+fn path(canvas: &Canvas, scale: &Scale, samples: &[Sample], standing: Standing) -> String {
+    let mut corners = samples.to_vec();
+    corners.dedup_by_key(|sample| (sample.value, sample.standing));
+    corners.extend(samples.last());
+
+    let mut path = String::new();
+    let mut is_drawing = false;
+    for (from, to) in corners.iter().zip(corners.iter().skip(1)) {
+        if from.standing != standing {
+            is_drawing = false;
+            continue;
+        }
+        if !is_drawing {
+            path += &format!("M{:.1} {:.1}", canvas.x(from.at_ms), scale.y(from.value));
+            is_drawing = true;
+        }
+        path += &format!("H{:.1}", canvas.x(to.at_ms));
+        if to.standing != Standing::Absent {
+            path += &format!("V{:.1}", scale.y(to.value));
+        }
+    }
+    path
+}
+
+fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap) {
+    let fault = gap.fault;
+    // After a correction, the nodes that are ahead may have less.
+    let mut groups = [(&gap.behind, PURPLE), (&gap.ahead, BLUE)];
+    groups.sort_by_key(|(group, _)| group.value);
+    for ((group, colour), offset) in groups.into_iter().zip([17.0, -10.0]) {
+        let verb = if group.nodes.len() == 1 { "has" } else { "have" };
+        let text = format!("{} {verb} {}", nodes(&group.nodes), scale.format(group.value));
+        canvas.label(
+            canvas.x(fault.until_ms) - 8.0,
+            scale.y(group.value) + offset,
+            Anchor::End,
+            colour,
+            &text,
+        );
+    }
+
+    if let Some(newest) = gap.closed
+        && fault.after_ms <= canvas.end_ms
+    {
+        let x = canvas.x(fault.after_ms);
+        let y = scale.y(plotted(newest.delivered_wh, newest.block));
+        canvas.place(x, y, &ring(GREEN));
+
+        let text = format!(
+            "caught up in {} s",
+            exact((fault.after_ms - fault.until_ms).cast_signed(), 3, 0)
+        );
+        // Near the edge, the label moves to the left, and must stay below the other two.
+        let fits_beside = canvas.x(fault.until_ms) + label_width(&text) <= RIGHT;
+        let lowest = gap.behind.value.min(gap.ahead.value);
+        let label_y = if fits_beside {
+            y + 22.0
+        } else {
+            scale.y(lowest) + 33.0
+        };
+        canvas.label(x + 12.0, label_y, Anchor::Start, GREEN, &text);
+    }
+}
+
+/// Marks where digests first differed. A run may end at that moment, and then has no line to show it.
+fn annotate_difference(canvas: &mut Canvas, scale: &Scale, series: &BTreeMap<u64, Vec<Sample>>) {
+    let mut differing = BTreeMap::new();
+    for (node, samples) in series {
+        if let Some(first) = samples.iter().find(|sample| sample.standing == Standing::Differs) {
+            canvas.place(canvas.x(first.at_ms), scale.y(first.value), &ring(RED));
+            differing.insert(*node, first);
+        }
+    }
+
+    if let Some(first) = differing.values().min_by_key(|sample| sample.at_ms) {
+        let text = format!("different results on {}", nodes(differing.keys()));
+        canvas.label(
+            canvas.x(first.at_ms) - 8.0,
+            scale.y(first.value) - 12.0,
+            Anchor::End,
+            RED,
+            &text,
+        );
+    }
+}
+
+fn ring(colour: &str) -> String {
+    format!(r##"<circle r="5.5" fill="#fff" stroke="{colour}" stroke-width="2.5"/>"##)
+}

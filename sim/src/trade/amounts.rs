@@ -1,0 +1,85 @@
+//! Reads and formats the energies, prices and amounts of money in scenarios and their expectations.
+
+use std::ops::RangeInclusive;
+
+use crate::faults::scaled;
+
+/// Reads a number with a unit and perhaps a minus sign, and multiplies it by ten to the power of `digits`.
+pub(super) fn read_signed(text: &str, unit: &str, digits: usize) -> Option<i64> {
+    let magnitude = |text| i64::try_from(scaled(text, unit, digits)?).ok();
+    match text.strip_prefix('-') {
+        Some(rest) => Some(-magnitude(rest)?),
+        None => magnitude(text),
+    }
+}
+
+/// Reads an energy as watt-hours.
+pub(crate) fn read_energy(text: &str) -> Result<i64, String> {
+    let mut units = [("Wh", 0), ("kWh", 3), ("MWh", 6)].into_iter();
+    let wh = units.find_map(|(unit, digits)| i64::try_from(scaled(text, unit, digits)?).ok());
+    wh.ok_or_else(|| {
+        format!("invalid energy `{text}`; expected whole watt-hours, such as `600 Wh` or `4.8 kWh`")
+    })
+}
+
+/// Reads money. Returns its millionths, and the decimals to which a bill is rounded before it is compared.
+pub(crate) fn read_money(text: &str) -> Option<(i64, u32)> {
+    let millionths = read_signed(text, "", 6)?;
+    let decimals = text
+        .split_once('.')
+        .map_or(0, |(_, decimals)| decimals.trim_end().len());
+    Some((millionths, u32::try_from(decimals.max(2)).ok()?))
+}
+
+/// Splits `at least` or `at most` off an amount. Returns the rest, and a function from its value to the allowed values.
+pub(crate) fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
+    match (text.strip_prefix("at least "), text.strip_prefix("at most ")) {
+        (Some(amount), _) => (amount, |least| least..=i64::MAX),
+        (_, Some(amount)) => (amount, |most| i64::MIN..=most),
+        _ => (text, |value| value..=value),
+    }
+}
+
+/// Rounds millionths to at most six decimals, and a half away from zero.
+pub(crate) fn rounded(millionths: i64, places: u32) -> i64 {
+    let unit = 10_i64.pow(6 - places);
+    millionths.signum() * ((millionths.abs() + unit / 2) / unit * unit)
+}
+
+/// Formats a number whose last `digits` are decimals, without trailing zeros beyond `min_places`.
+pub(crate) fn exact(value: i64, digits: u32, min_places: usize) -> String {
+    let unit = 10_u64.pow(digits);
+    let sign = if value < 0 { "-" } else { "" };
+    let whole = value.unsigned_abs() / unit;
+    let fraction = format!("{:01$}", value.unsigned_abs() % unit, digits as usize);
+
+    let text = format!("{sign}{whole}.{:0<min_places$}", fraction.trim_end_matches('0'));
+    text.trim_end_matches('.').to_owned()
+}
+
+/// Formats millionths of the currency.
+pub(crate) fn money(millionths: i64) -> String {
+    exact(millionths, 6, 2)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn money_is_shown_exactly_and_read_with_its_precision() {
+        for (millionths, text, places) in [
+            (0, "0.00", 2),
+            (-500_000, "-0.50", 2),
+            (10_000_125, "10.000125", 6),
+        ] {
+            assert_eq!(money(millionths), text);
+            assert_eq!(read_money(text), Some((millionths, places)));
+        }
+        assert_eq!(
+            [4_999, 5_000, -5_000].map(|amount| rounded(amount, 2)),
+            [0, 10_000, -10_000]
+        );
+        assert_eq!(exact(200_000, 4, 0), "20");
+    }
+}

@@ -1,0 +1,145 @@
+//! A scenario's own trade: its meters, its PPAs, and timed changes of them.
+//!
+//! The final deliveries and bills follow from these lists alone. Faults only decide how many corrections it takes to get there.
+
+pub(crate) mod amounts;
+pub(crate) mod bills;
+pub(crate) mod corrections;
+pub(crate) mod expect;
+mod names;
+pub(crate) mod read;
+pub(crate) mod requests;
+mod write;
+
+use serde::{Deserialize, Serialize};
+
+/// The time from one epoch's meter values to the next.
+pub(crate) const EPOCH_INTERVAL_MS: u64 = 1_000;
+/// The meter to which the final checks write, so that they leave the trade as it is.
+pub(crate) const FINAL_CHECKS_METER: &str = "final-checks";
+
+/// The validated lists of a scenario.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Trade {
+    /// The time from which the epochs count.
+    pub(crate) start_ms: u64,
+    /// The number of epochs. The first is epoch 1, also in the ledger.
+    pub(crate) epochs: u64,
+    pub(crate) meters: Vec<Meter>,
+    /// In merit order.
+    pub(crate) ppas: Vec<Ppa>,
+    /// In chronological order.
+    pub(crate) changes: Vec<Change>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Meter {
+    pub(crate) name: String,
+    /// The node that it reports to.
+    pub(crate) node: u64,
+    /// What it draws in each epoch. Feed-in is negative.
+    pub(crate) wh: Vec<i64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Ppa {
+    pub(crate) id: String,
+    pub(crate) seller: String,
+    pub(crate) buyer: String,
+    /// The most that it delivers in an epoch.
+    pub(crate) energy_wh: i64,
+    /// In millionths of the currency per kWh.
+    pub(crate) price: i64,
+    pub(crate) delivery: Delivery,
+}
+
+/// How a PPA's quantity is determined. The names are those of the API.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Delivery {
+    #[default]
+    Matched,
+    AsAvailable,
+    Firm,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Change {
+    /// When it is sent.
+    pub(crate) at_ms: u64,
+    /// The node that it is sent to.
+    pub(crate) node: u64,
+    pub(crate) from_epoch: u64,
+    pub(crate) kind: ChangeKind,
+}
+
+/// What a change does. A PPA is given as its position in [`Trade::ppas`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ChangeKind {
+    Terms {
+        ppa: usize,
+        price: Option<i64>,
+        energy_wh: Option<i64>,
+    },
+    End {
+        ppa: usize,
+    },
+    /// These PPAs of one seller come first. There is at least one.
+    Order(Vec<usize>),
+}
+
+/// What a change concerns. The result of several changes depends on their order only if they have the same subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject<'a> {
+    Ppa(usize),
+    OrderOf(&'a str),
+}
+
+impl Ppa {
+    /// Whether a contract's id is that of this PPA or of one of its later versions, such as `sun@2`.
+    fn has_version(&self, contract: &str) -> bool {
+        contract.split('@').next() == Some(&self.id)
+    }
+}
+
+impl Trade {
+    /// When an epoch's meter values are due.
+    pub(crate) fn report_ms(&self, epoch: u64) -> u64 {
+        self.start_ms + epoch * EPOCH_INTERVAL_MS
+    }
+
+    /// When the last meter value or change is due. The scenario must last longer.
+    pub(crate) fn last_ms(&self) -> u64 {
+        let changes_ms = self.changes.iter().map(|change| change.at_ms);
+        changes_ms.fold(self.report_ms(self.epochs), u64::max)
+    }
+
+    /// The highest node that a meter or a change names.
+    pub(crate) fn highest_node(&self) -> u64 {
+        let of_meters = self.meters.iter().map(|meter| meter.node);
+        let of_changes = self.changes.iter().map(|change| change.node);
+        of_meters.chain(of_changes).max().unwrap_or(0)
+    }
+
+    /// Moves the epochs and the changes together.
+    pub(crate) fn start_at(&mut self, start_ms: u64) {
+        for change in &mut self.changes {
+            change.at_ms = start_ms + change.at_ms.saturating_sub(self.start_ms);
+        }
+        self.start_ms = start_ms;
+    }
+
+    /// How much longer the final checks may take: a second for each request that can still be due after the faults.
+    pub(crate) fn final_work_ms(&self, nodes: u64) -> u64 {
+        let values_and_seals = 3 * self.epochs;
+        let bills = nodes * self.meters.len() as u64;
+        1_000 * (values_and_seals + self.changes.len() as u64 + bills)
+    }
+
+    fn subject(&self, change: &Change) -> Subject<'_> {
+        match &change.kind {
+            ChangeKind::Terms { ppa, .. } | ChangeKind::End { ppa } => Subject::Ppa(*ppa),
+            ChangeKind::Order(first) => Subject::OrderOf(&self.ppas[first[0]].seller),
+        }
+    }
+}

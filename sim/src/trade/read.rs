@@ -1,0 +1,379 @@
+//! Validates the lists `meter`, `ppa` and `change`, so that the cluster has no reason to refuse any of their requests.
+
+use serde::Deserialize;
+use toml::{Spanned, Value};
+
+use super::amounts::{read_energy, read_signed};
+use super::{Change, ChangeKind, Delivery, EPOCH_INTERVAL_MS, FINAL_CHECKS_METER, Meter, Ppa, Trade, names};
+use crate::faults::duration::{DurationText, duration, read_duration};
+
+/// The limit of each list's length.
+const MAX_ENTRIES: usize = 200;
+/// The limit of meters times epochs, and of PPAs times epochs. The final checks hold every journal of every node in memory.
+const MAX_VALUES: u64 = 20_000;
+/// One GWh. Together with [`MAX_PRICE`] and [`MAX_VALUES`], it keeps every sum within the ledger's range.
+const MAX_WH: i64 = 1_000_000_000;
+/// 10,000 ct per kWh.
+const MAX_PRICE: i64 = 100_000_000;
+/// A request may be repeated throughout a run, and the ledger remembers its idempotency key for only fifteen minutes.
+pub(crate) const MAX_DURATION_MS: u64 = 600_000;
+/// The latest start, for the same reason.
+const MAX_START_MS: u64 = 180_000;
+/// The final checks' meter, and the root of all balancing groups.
+const RESERVED: [&str; 2] = [FINAL_CHECKS_METER, "eaf_generic_balancegroup"];
+
+/// A mistake in a scenario file.
+#[derive(Debug)]
+pub(crate) struct Mistake {
+    /// The byte offset of the entry that has it.
+    pub(crate) offset: usize,
+    pub(crate) what: String,
+}
+
+impl Mistake {
+    pub(crate) fn at<T>(entry: &Spanned<T>, what: impl Into<String>) -> Self {
+        Mistake {
+            offset: entry.span().start,
+            what: what.into(),
+        }
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MeterEntry {
+    name: String,
+    node: u64,
+    wh: Value,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PpaEntry {
+    id: String,
+    seller: String,
+    buyer: String,
+    energy: Value,
+    price: Value,
+    #[serde(default)]
+    delivery: Delivery,
+    /// Never valid. It is read so that the error can give the reason.
+    energy_total: Option<Value>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ChangeEntry {
+    at: DurationText,
+    node: u64,
+    from_epoch: Option<u64>,
+    ppa: Option<String>,
+    price: Option<Value>,
+    energy: Option<Value>,
+    #[serde(default)]
+    end: bool,
+    order: Option<Vec<String>>,
+}
+
+/// What a scenario file says about its trade, before validation.
+pub(crate) struct Lists<'a> {
+    pub(crate) meters: &'a [Spanned<MeterEntry>],
+    pub(crate) ppas: &'a [Spanned<PpaEntry>],
+    pub(crate) changes: &'a [Spanned<ChangeEntry>],
+    pub(crate) start: Option<&'a Spanned<DurationText>>,
+    pub(crate) nodes: u64,
+    pub(crate) duration_ms: u64,
+}
+
+impl Lists<'_> {
+    /// Returns `None` if the file has no trade.
+    pub(crate) fn read(&self) -> Result<Option<Trade>, Mistake> {
+        if self.meters.is_empty() {
+            return self.check_empty().map(|()| None);
+        }
+
+        let start_ms = self.read_start()?;
+        let epochs = self.count_epochs(start_ms)?;
+        check_length("meter", self.meters, epochs)?;
+        check_length("ppa", self.ppas, epochs)?;
+        check_length("change", self.changes, 1)?;
+
+        let mut trade = Trade {
+            start_ms,
+            epochs,
+            meters: Vec::new(),
+            ppas: Vec::new(),
+            changes: Vec::new(),
+        };
+        for entry in self.meters {
+            let meter = self.read_meter(entry.get_ref(), &trade);
+            trade.meters.push(meter.map_err(|what| Mistake::at(entry, what))?);
+        }
+        for entry in self.ppas {
+            let ppa = read_ppa(entry.get_ref(), &trade);
+            trade.ppas.push(ppa.map_err(|what| Mistake::at(entry, what))?);
+        }
+
+        let mut changes = Vec::new();
+        for entry in self.changes {
+            let change = self.read_change(entry.get_ref(), &trade);
+            changes.push((change.map_err(|what| Mistake::at(entry, what))?, entry));
+        }
+        changes.sort_by_key(|(change, _)| change.at_ms);
+        for (change, entry) in changes {
+            check_sequence(&change, &trade).map_err(|what| Mistake::at(entry, what))?;
+            trade.changes.push(change);
+        }
+        Ok(Some(trade))
+    }
+
+    fn check_empty(&self) -> Result<(), Mistake> {
+        let what =
+            "a trade needs meters; add a list such as `meter = [{ name = \"roof\", node = 1, wh = -400 }]`";
+        match (self.ppas, self.changes, self.start) {
+            ([ppa, ..], ..) => Err(Mistake::at(ppa, what)),
+            (_, [change, ..], _) => Err(Mistake::at(change, what)),
+            (.., Some(start)) => Err(Mistake::at(start, what)),
+            _ => Ok(()),
+        }
+    }
+
+    fn read_start(&self) -> Result<u64, Mistake> {
+        let Some(start) = self.start else {
+            return Ok(0);
+        };
+        match read_duration(&start.get_ref().0) {
+            Ok(start_ms @ ..=MAX_START_MS) => Ok(start_ms),
+            Ok(_) => Err(Mistake::at(
+                start,
+                "`trade_from` is too late; expected at most `3m`",
+            )),
+            Err(what) => Err(Mistake::at(start, what)),
+        }
+    }
+
+    /// The length of the first list of values. Without one, there are as many epochs as fit into the scenario.
+    fn count_epochs(&self, start_ms: u64) -> Result<u64, Mistake> {
+        let fitting = self.duration_ms.saturating_sub(start_ms + 1) / EPOCH_INTERVAL_MS;
+        let mut meters = self.meters.iter();
+        let listed = meters.find_map(|entry| Some((entry, entry.get_ref().wh.as_array()?.len() as u64)));
+        let (entry, epochs) = listed.unwrap_or((&self.meters[0], fitting.max(1)));
+
+        if epochs == 0 {
+            return Err(Mistake::at(
+                entry,
+                "`wh` is empty; expected a value for each epoch",
+            ));
+        }
+        if epochs > fitting {
+            let needed = duration(start_ms + (epochs + 1) * EPOCH_INTERVAL_MS);
+            let what = format!(
+                "epoch {epochs} would be reported after the end; write `duration = \"{needed}\"` or more"
+            );
+            return Err(Mistake::at(entry, what));
+        }
+        Ok(epochs)
+    }
+
+    fn read_node(&self, node: u64) -> Result<u64, String> {
+        if !(1..=self.nodes).contains(&node) {
+            return Err(format!("`node` is {node}; expected one from 1 to {}", self.nodes));
+        }
+        Ok(node)
+    }
+
+    fn read_meter(&self, entry: &MeterEntry, trade: &Trade) -> Result<Meter, String> {
+        let name = entry.name.clone();
+        names::check(&name)?;
+        if RESERVED.contains(&name.as_str()) || trade.find_meter(&name).is_ok() {
+            return Err(format!("the name {name:?} is taken; choose another"));
+        }
+
+        let epochs = trade.epochs as usize;
+        let wh = match &entry.wh {
+            Value::Array(values) => values.iter().map(read_value).collect::<Result<_, _>>()?,
+            value => vec![read_value(value)?; epochs],
+        };
+        if wh.len() != epochs {
+            return Err(format!(
+                "`wh` is a list of {}, but an earlier meter has {epochs}; expected as many values, or one number without brackets",
+                wh.len()
+            ));
+        }
+        Ok(Meter {
+            name,
+            node: self.read_node(entry.node)?,
+            wh,
+        })
+    }
+
+    fn read_change(&self, entry: &ChangeEntry, trade: &Trade) -> Result<Change, String> {
+        let at_ms = read_duration(&entry.at.0)?;
+        if at_ms >= self.duration_ms {
+            return Err(format!(
+                "`at` is `{}`; expected a time before `duration`, {}",
+                entry.at.0,
+                duration(self.duration_ms)
+            ));
+        }
+
+        let Some(from_epoch) = entry
+            .from_epoch
+            .filter(|epoch| (1..=trade.epochs).contains(epoch))
+        else {
+            return Err(format!(
+                "a change needs `from_epoch`, the first epoch to which it applies; expected 1 to {}",
+                trade.epochs
+            ));
+        };
+        Ok(Change {
+            at_ms,
+            node: self.read_node(entry.node)?,
+            from_epoch,
+            kind: read_kind(entry, trade)?,
+        })
+    }
+}
+
+impl Trade {
+    pub(super) fn find_meter(&self, name: &str) -> Result<usize, String> {
+        names::find("meter", name, self.meters.iter().map(|meter| &meter.name))
+    }
+
+    fn find_ppa(&self, id: &str) -> Result<usize, String> {
+        names::find("PPA", id, self.ppas.iter().map(|ppa| &ppa.id))
+    }
+}
+
+fn check_length<T>(list: &str, entries: &[Spanned<T>], epochs: u64) -> Result<(), Mistake> {
+    let count = entries.len();
+    if let Some(entry) = entries.get(MAX_ENTRIES) {
+        return Err(Mistake::at(
+            entry,
+            format!("`{list}` has {count} entries; expected at most {MAX_ENTRIES}"),
+        ));
+    }
+    if count as u64 * epochs > MAX_VALUES {
+        let max_epochs = MAX_VALUES / count as u64;
+        let what = format!(
+            "the trade has {epochs} epochs; expected at most {max_epochs} with {count} entries in `{list}`"
+        );
+        return Err(Mistake::at(&entries[0], what));
+    }
+    Ok(())
+}
+
+fn read_value(value: &Value) -> Result<i64, String> {
+    let wh = value.as_integer().filter(|wh| (-MAX_WH..=MAX_WH).contains(wh));
+    wh.ok_or_else(|| {
+        format!("`wh` has {value}; expected whole watt-hours up to 1 GWh, such as 700, or -400 for feed-in")
+    })
+}
+
+fn read_ppa_energy(value: &Value) -> Result<i64, String> {
+    match value.as_str().map(read_energy) {
+        Some(Ok(wh @ ..=MAX_WH)) => Ok(wh),
+        _ => Err(format!(
+            "`energy` is {value}; expected whole watt-hours up to 1 GWh with a unit, such as \"600Wh\" or \"1.5kWh\""
+        )),
+    }
+}
+
+fn read_price(value: &Value) -> Result<i64, String> {
+    let text = value.as_str().unwrap_or_default();
+    match read_signed(text.strip_suffix("/kWh").unwrap_or(text), "ct", 4) {
+        Some(price) if price.abs() <= MAX_PRICE => Ok(price),
+        _ => Err(format!(
+            "`price` is {value}; expected up to 10000 cents per kWh, such as \"20ct\" or \"7.5ct\""
+        )),
+    }
+}
+
+fn read_ppa(entry: &PpaEntry, trade: &Trade) -> Result<Ppa, String> {
+    let id = entry.id.clone();
+    names::check(&id)?;
+    if id.contains('@') {
+        return Err(format!(
+            "the id {id:?} has an `@`, which marks the versions of a PPA; choose another"
+        ));
+    }
+    if trade.find_ppa(&id).is_ok() {
+        return Err(format!("the id {id:?} is taken; choose another"));
+    }
+    if trade.find_meter(&entry.seller)? == trade.find_meter(&entry.buyer)? {
+        return Err(format!(
+            "{:?} is both seller and buyer; expected two meters",
+            entry.seller
+        ));
+    }
+    if entry.energy_total.is_some() {
+        return Err("with `energy_total`, the bills would depend on the order of sealing; remove it, or end the PPA with a `change`".to_owned());
+    }
+
+    Ok(Ppa {
+        id,
+        seller: entry.seller.clone(),
+        buyer: entry.buyer.clone(),
+        energy_wh: read_ppa_energy(&entry.energy)?,
+        price: read_price(&entry.price)?,
+        delivery: entry.delivery,
+    })
+}
+
+fn read_kind(entry: &ChangeEntry, trade: &Trade) -> Result<ChangeKind, String> {
+    let has_terms = entry.price.is_some() || entry.energy.is_some();
+    match (&entry.ppa, &entry.order) {
+        (Some(id), None) if has_terms && !entry.end => Ok(ChangeKind::Terms {
+            ppa: trade.find_ppa(id)?,
+            price: entry.price.as_ref().map(read_price).transpose()?,
+            energy_wh: entry.energy.as_ref().map(read_ppa_energy).transpose()?,
+        }),
+        (Some(id), None) if !has_terms && entry.end => Ok(ChangeKind::End { ppa: trade.find_ppa(id)? }),
+        (None, Some(ids)) if !has_terms && !entry.end => read_order(ids, trade),
+        _ => Err("a change does one thing; expected `ppa` with `price` or `energy`, `ppa` with `end = true`, or `order`".to_owned()),
+    }
+}
+
+fn read_order(ids: &[String], trade: &Trade) -> Result<ChangeKind, String> {
+    let first = ids
+        .first()
+        .ok_or("`order` is empty; expected the PPAs that come first")?;
+    let seller = &trade.ppas[trade.find_ppa(first)?].seller;
+
+    let mut order = Vec::new();
+    for id in ids {
+        let ppa = trade.find_ppa(id)?;
+        if order.contains(&ppa) {
+            return Err(format!("`order` has {id:?} twice; expected each PPA once"));
+        }
+        if trade.ppas[ppa].seller != *seller {
+            return Err(format!(
+                "{first:?} and {id:?} have different sellers; write a change for each seller"
+            ));
+        }
+        order.push(ppa);
+    }
+    Ok(ChangeKind::Order(order))
+}
+
+/// Checks that a change doesn't undo an earlier one, which `gridseal ppa` refuses too.
+fn check_sequence(change: &Change, trade: &Trade) -> Result<(), String> {
+    let mut earlier = trade.changes.iter();
+    let Some(previous) = earlier.rfind(|other| trade.subject(other) == trade.subject(change)) else {
+        return Ok(());
+    };
+
+    let at = duration(previous.at_ms);
+    if matches!(previous.kind, ChangeKind::End { .. }) {
+        return Err(format!(
+            "the change at {at} has ended this PPA; expected its end to be its last change"
+        ));
+    }
+    if change.from_epoch < previous.from_epoch {
+        return Err(format!(
+            "this would undo the change at {at}; expected a `from_epoch` of at least {}",
+            previous.from_epoch
+        ));
+    }
+    Ok(())
+}
