@@ -53,6 +53,15 @@ fn every_toml_block_is_accepted() {
             page.name
         );
         for block in blocks {
+            if page.name == "README.md" && block.body.starts_with("title =") {
+                let example = include_str!("../../sim/scenarios/ppa-partition.toml");
+                assert_eq!(
+                    block.body.trim(),
+                    example.trim(),
+                    "the README shows the built-in example"
+                );
+                continue;
+            }
             // The simulator reads these when the page's examples are run.
             let command = format!("\ngridseal-sim scenario {}\n", block.note);
             if super::SIMULATOR_PAGES.contains(&page.name.as_str()) && page.text.contains(&command) {
