@@ -7,11 +7,10 @@ use protocol::request::{asset, cluster};
 use protocol::response::node::status::Status;
 
 use super::progress::Progress;
-use super::support::period::PeriodOptions;
+use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::support::sealing::EpochList;
 use super::support::{client, held, sealing};
 use super::{Failure, text};
-use server::bill::Period;
 use server::client::{ApiRequest, Client};
 use server::outln;
 
@@ -19,9 +18,6 @@ use server::outln;
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The most epochs that a node takes from one request.
 const BATCH: usize = 64;
-
-/// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before it.
-const YEAR_2000_MS: u64 = 946_684_800_000;
 
 /// Seal a month or any other period: new and late values, backdated terms and firm contracts.
 ///
@@ -117,26 +113,6 @@ impl Command {
             ));
         }
         Ok((first..end.min(current)).collect())
-    }
-}
-
-/// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
-async fn warn_of_epoch_numbers(client: &Client, period: &Period, epoch_ms: u64) {
-    let first = period.first.get();
-    if first.saturating_mul(epoch_ms) >= YEAR_2000_MS {
-        return;
-    }
-
-    // If the read fails, so will the sealing, or it isn't known whether there are values.
-    if let Ok(list) = EpochList::read(client, &Vec::from_iter(period.range())).await
-        && list.used.is_empty()
-        && let Ok(clock) = period.clock(epoch_ms)
-    {
-        text::note(&format!(
-            "warning: this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write \
-             a day as 2026-11-01, or use --month 2026-11",
-            clock.show(first)
-        ));
     }
 }
 
