@@ -23,6 +23,7 @@ use crate::case::timing::ClusterFile;
 use crate::examples::Source;
 use crate::support::child;
 use crate::support::output::{can_write, write_error};
+use crate::support::overwrite;
 
 /// Arguments of `sim exhaust`.
 #[derive(Args, Clone, Debug)]
@@ -119,6 +120,12 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let file = source.as_ref().map(|source| source.file.as_path());
     let template = Template::new(file, cluster.as_ref(), args.nodes, args.seed)?;
     let topologies = args.topologies(template.case().nodes)?;
+
+    let mut inputs = Vec::from_iter(args.file.iter().chain(&args.cluster).cloned());
+    for program in &template.case().programs {
+        inputs.extend(program.input_files());
+    }
+    overwrite::check(&inputs, Vec::from_iter(args.html.clone()))?;
     can_write(args.html.as_deref())?;
     if args.out.exists() && !args.out.is_dir() {
         let what = format!("--out: {} is a file; expected a folder", args.out.display());

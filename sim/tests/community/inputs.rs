@@ -15,6 +15,7 @@ fn no_output_replaces_an_input() {
             "title = 'Plain'\n[[program]]\nname = 'own'\ncommand = ['sh', 'own.sh']\n",
         ),
         ("own.sh", "true"),
+        ("bare.toml", "title = 'Bare'\n"),
     ];
     for (name, text) in inputs {
         folder.write(name, text);
@@ -29,6 +30,9 @@ fn no_output_replaces_an_input() {
         "scenario plain.toml --html plain.toml",
         "scenario plain.toml --history ./plain.toml",
         "replay plain.toml --log own.sh",
+        "chaos bare.toml --html bare.toml",
+        "chaos bare.toml --history bare.toml",
+        "exhaust bare.toml --html bare.toml",
     ] {
         let said = folder.sim(line, 2);
         assert!(said.contains("the run reads this file"), "{line}: {said}");
