@@ -48,9 +48,6 @@ impl Gateway {
 
     /// Asks a member how far it has applied the log.
     pub(crate) async fn ask_applied(&self, node: NodeId) -> Option<u64> {
-        if self.has_met_older_build() {
-            return None;
-        }
         Some(self.ask_progress(node).await?.applied)
     }
 
