@@ -27,7 +27,8 @@ pub(crate) struct Attestation {
     cluster: ClusterId,
     /// The digest of the last verified header.
     head: Digest,
-    /// Blocks up to this index came in a snapshot, and are left for other nodes to sign. The log's first entry creates no block.
+    /// Blocks up to this index precede a snapshot or an actor's restart, and are left for other nodes to sign.
+    /// The log's first entry creates no block.
     restored_index: u64,
     /// Set by the first mismatch, and never cleared.
     contradicted: bool,
