@@ -121,6 +121,7 @@ fn an_hour_has_four_quarters_and_its_versions_outlast_a_restart() {
     cluster.restart(1);
     let advice = says(&cluster, &format!("{change} start"), 0, " seal --from");
     assert!(advice.contains("its own proof as --since"), "{advice}");
+    assert!(advice.contains("the newest such bill's proof"), "{advice}");
     says(&cluster, printed(&advice, "seal"), 0, "4 of 4");
     says(
         &cluster,
