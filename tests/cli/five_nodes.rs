@@ -122,7 +122,8 @@ fn a_cluster_file_with_other_addresses_stays_the_default_beside_up() {
 #[test]
 fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
     let place = UpDirectory::with_nodes(1);
-    let up = start(&place, "up --nodes 1 --data trial --no-demo");
+    // Without a log, `audit` refuses, and names the genesis that it read.
+    let up = start(&place, "up --nodes 1 --data trial --no-demo --no-log");
     let restore = "recover --from friday --data trial";
     says(&place, "backup friday", 0, &[restore]);
     assert!(place.path("friday/cluster.toml").exists());
