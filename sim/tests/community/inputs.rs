@@ -15,7 +15,7 @@ fn no_output_replaces_an_input() {
             "title = 'Plain'\n[[program]]\nname = 'own'\ncommand = ['sh', 'own.sh']\n",
         ),
         ("own.sh", "true"),
-        ("bare.toml", "title = 'Bare'\n"),
+        ("bare.toml", "title = 'Bare'\nrules = 5\n"),
     ];
     for (name, text) in inputs {
         folder.write(name, text);
