@@ -82,7 +82,7 @@ fn every_service_is_used_under_the_newest_rules() {
     assert_eq!((report.counts["rules"], report.counts["a month billed"]), (5, 2));
     let text = report.to_text();
     for part in [
-        "under rules 5.",
+        "current settlement rules (version 5).",
         "✓ audit",
         "✓ billing",
         "✓ bills",
