@@ -156,7 +156,7 @@ fn the_demonstration_stays_out_of_a_users_ledger_unless_it_is_asked_for() {
     assert_says(
         place.up(&["--demo-epochs", "1", "--once", "--demo"]),
         0,
-        &["170 settlements booked"],
+        &["170 meter values booked"],
     );
     assert_says(
         place.up(&["--demo-epochs", "1", "--once"]),

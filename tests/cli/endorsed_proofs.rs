@@ -30,7 +30,7 @@ fn a_seals_proof_links_a_new_key_to_the_genesis_and_nothing_else_does() {
     let (old, new) = (proof(1), proof(2));
     assert!(old.get("links").is_none(), "{old}");
     assert_says(check(&[&old]), 0, &["keys on your list"]);
-    assert_says(check(&[&new]), 0, &["VALID", "linked to your genesis"]);
+    assert_says(check(&[&new]), 0, &["VALID", "traced to your genesis"]);
     assert_says(check(&[&old, &new, &new]), 0, &["all 3 seals"]);
 
     let with = |pointer: &str, value: Value| {

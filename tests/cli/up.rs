@@ -201,7 +201,7 @@ fn gate_the_demonstration_runs_once_and_is_found_again() {
     for expected in [
         "production1 → seller1     500 Wh  metered",
         "bigbalancer → seller1     200 Wh  counter",
-        "8 160 settlements booked and 48 epochs sealed",
+        "8 160 meter values booked and 48 epochs sealed",
         "All 3 nodes have the same chain",
         "VALID: version 0",
     ] {
@@ -272,7 +272,7 @@ fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_
     let (code, out, error) = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{out}{error}");
     assert!(
-        !out.contains("8 160 settlements booked"),
+        !out.contains("8 160 meter values booked"),
         "it began anew instead of going on:\n{out}"
     );
     assert_eq!(figures(&out).len(), 7, "{out}");

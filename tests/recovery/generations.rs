@@ -226,7 +226,7 @@ fn the_last_survivor_keeps_every_acknowledged_write_and_gets_new_peers() {
     assert_says(
         verify(&cluster, &[&before, &after], &[]),
         0,
-        &["linked to your genesis"],
+        &["traced to your genesis"],
     );
     // Earlier releases send no links.
     after.as_object_mut().expect("a proof").remove("links");

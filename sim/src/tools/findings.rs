@@ -235,7 +235,7 @@ pub(super) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
     lines.extend(match assessment.nodes_agree() {
         _ if !assessment.has_ledger() => None,
         Some(true) => Some(format!(
-            "{which} agree: each computed the seals itself, and got the same digests"
+            "{which} agree: each computed the seals itself, and got the same results"
         )),
         Some(false) => Some(format!("{which} DISAGREE")),
         None if evidence.seals_compared > 0 => Some("agreement not checked: the run ended early".to_owned()),
@@ -249,7 +249,7 @@ pub(super) fn table_legend(agreement: &Agreement) -> Option<&'static str> {
     let mut nodes = agreement.at_end.values();
     let has_deliveries = nodes.any(|newest| newest.delivered_wh.is_some());
     has_deliveries.then_some(
-        "the tables show each node's newest block, its digest in brackets, and the PPA energy sealed so far",
+        "the tables show each node's newest block of seals, the start of its hash, and the energy that PPAs had delivered",
     )
 }
 

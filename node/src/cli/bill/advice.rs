@@ -69,9 +69,11 @@ async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
 async fn unconfirmed(client: &Client, bill: &Bill) -> Option<String> {
     const REFUSED: &str = "so `gridseal verify` refuses this bill";
     Some(match bill.why_unconfirmed()? {
-        Unconfirmed::Unlinked => format!("the signers can't be linked to the genesis, {REFUSED}. {ENDORSE}"),
+        Unconfirmed::Unlinked => {
+            format!("the signers' keys can't be traced to the genesis file, {REFUSED}. {ENDORSE}")
+        }
         Unconfirmed::Earlier => format!(
-            "no quorum of voters confirmed the earlier bill, {REFUSED}, and waiting won't change that. Give --since a confirmed proof. \
+            "too few nodes confirmed the earlier bill, {REFUSED}, and waiting won't change that. Give --since a confirmed proof. \
              If you sent the unconfirmed one, omit --strict and --wait; the recipient then needs --allow-unconfirmed"
         ),
         Unconfirmed::TooFew(signers) => {
@@ -85,7 +87,7 @@ async fn unconfirmed(client: &Client, bill: &Bill) -> Option<String> {
                 client.len(),
             );
             format!(
-                "no quorum of voters has signed ({} did), {REFUSED}. {cause}",
+                "too few nodes have signed ({} did), {REFUSED}. {cause}",
                 named(signers)
             )
         }

@@ -42,7 +42,8 @@ pub(super) async fn run(
         return Ok(false);
     }
     outln!(
-        "\nThe EAF tutorial's example: production1 → seller1 → bigbalancer, seller1 sells 200 Wh to buyer1, 500 Wh are metered."
+        "\nThe EAF tutorial's example: production1 delivers 500 Wh to seller1, which passes them on to bigbalancer,\n\
+         and takes 200 Wh back to sell to buyer1."
     );
     for line in tutorial::run(client).await? {
         outln!("  {line}");
@@ -56,8 +57,8 @@ pub(super) async fn run(
     outln!(
         "\nThe community week: {} meters, {} quarter-hours, derived from SimBench (https://simbench.de), whose data are under\n  \
          the Open Database License (https://opendatacommons.org/licenses/odbl/1-0/).\n  \
-         Generated, seeded: which household owns which plant, and {} PPAs between owners and neighbours;\n  \
-         CO2: 40 g a kWh of photovoltaics, consumption meters carry none.",
+         The plants' owners and their {} PPAs with neighbours are made up.\n  \
+         Solar power counts as 40 g of CO2 per kWh, and the consumption meters report no CO2.",
         week.meters.len(),
         week.epochs.len(),
         street.contracts.len()
@@ -69,7 +70,7 @@ pub(super) async fn run(
         outln!("  Already booked: nothing was booked again.");
     } else {
         outln!(
-            "  {} settlements booked and {} epochs sealed in {:.1} s",
+            "  {} meter values booked and {} epochs sealed in {:.1} s",
             thousands(i128::from(done.settled)),
             done.sealed,
             started.elapsed().as_secs_f64()
@@ -94,13 +95,13 @@ pub(super) async fn run(
 
     let proved = proof::run(client, &week, &street, data).await?;
     outln!(
-        "\nA certificate, checked offline against the keys in genesis.json: the seal of {}.",
+        "\nAs an example, the seal of {} was checked offline against the keys in genesis.json:",
         proved.what
     );
     for line in proved.verdict.lines() {
         outln!("  {line}");
     }
-    outln!("  It is in {}.", proved.file.display());
+    outln!("  Its proof is in {}.", proved.file.display());
     Ok(true)
 }
 
@@ -111,7 +112,7 @@ async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {
         figures => figures?,
     };
     outln!(
-        "\nThe ledger's totals (read back from the nodes; equal to the data, meter by meter and epoch by epoch):"
+        "\nThese totals were read back from the nodes, and match the data's sum for each meter and for each epoch:"
     );
     for line in figures.lines() {
         outln!("  {line}");

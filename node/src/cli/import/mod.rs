@@ -141,7 +141,10 @@ impl Import {
         if self.json {
             return call::print(&booked.json(estimated), true);
         }
-        outln!("{booked}; {} of all are estimated", thousands(estimated.into()));
+        outln!(
+            "{booked}; {} of the values are estimates",
+            thousands(estimated.into())
+        );
         Ok(())
     }
 }

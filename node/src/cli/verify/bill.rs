@@ -95,28 +95,31 @@ pub(super) fn check(
     }
     words += match bill.is_confirmed() {
         true if !bill.is_final() => {
-            "VALID BUT NOT FINAL: a quorum of voters linked to your genesis sealed these statements and confirmed the terms.\n\
-             The sums are recomputed, but may change with the seals that are outstanding. Ask for a final bill.\n\
+            "VALID BUT NOT FINAL: enough of the cluster's nodes signed this bill's energy, and confirmed its contracts' terms.\n\
+             Their keys can be traced to your genesis file.\n\
+             The sums were computed again here, but may change with the seals that are still to come. Ask for a final bill.\n\
              Not proved: that the meters told the truth."
         }
         true => {
-            "VALID: a quorum of voters linked to your genesis sealed these statements, and confirmed the terms and\n\
-             that no certified seal is missing or outdated. The sums are recomputed.\n\
+            "VALID: enough of the cluster's nodes signed this bill's energy, and confirmed its contracts' terms.\n\
+             They also confirmed that no certified seal is missing or outdated.\n\
+             Their keys can be traced to your genesis file, and the sums were computed again here.\n\
              Not proved: that the meters told the truth, or that no later correction exists."
         }
         false => {
-            "VALID BUT UNCONFIRMED: a quorum of voters linked to your genesis sealed these statements. The sums are recomputed.\n\
+            "VALID BUT UNCONFIRMED: enough of the cluster's nodes signed this bill's energy.\n\
+             Their keys can be traced to your genesis file, and the sums were computed again here.\n\
              Not proved: the contracts' terms, that no seal is missing or outdated, or that the meters told the truth."
         }
     };
     if proof.has_fills() || proof.corrected().is_some_and(Proof::has_fills) {
-        words += "\nThe fills are those of certified clearings, and the imbalance is recomputed from them and the seals.\n";
+        words += "\nThe market trades are those of auctions that the nodes signed. The imbalance was computed again from them and the seals.\n";
         words += match bill.is_confirmed() {
-            true => "The voters confirmed that no clearing is left out.",
-            false => "Not proved: that no clearing is left out.",
+            true => "The nodes confirmed that no auction is left out.",
+            false => "Not proved: that no auction is left out.",
         };
     }
-    words += &format!("\nIt shows the ledger as of block {}.", proof.as_of);
+    words += &format!("\nThe bill shows the ledger as of block {}.", proof.as_of);
     if let (Some(reference), None) = (based_on, earlier) {
         words += &format!(
             "\nNot checked: that the earlier bill, reference {reference}, is the one that you received; add --since with its proof."

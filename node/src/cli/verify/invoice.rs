@@ -131,7 +131,8 @@ fn verdict(verified: &Verified, has_table: bool) -> String {
     let all: Vec<_> = verified.values().collect();
     let mut words = match all[..] {
         [(proof, letterhead)] => format!(
-            "{}\nVALID: a quorum of voters linked to your genesis computed this invoice in run {} of {}.\n{}\n",
+            "{}\nVALID: enough of the cluster's nodes computed and signed this invoice, in run {} of {}.\n\
+             Their keys can be traced to your genesis file.\n{}\n",
             invoice::text(&proof.invoice),
             proof.head.number,
             proof.head.community,
@@ -141,7 +142,8 @@ fn verdict(verified: &Verified, has_table: bool) -> String {
             }
         ),
         _ => format!(
-            "VALID: a quorum of voters linked to your genesis computed these {} invoices.\n{} pages show exactly their figures.\n",
+            "VALID: enough of the cluster's nodes computed and signed these {} invoices.\n\
+             Their keys can be traced to your genesis file.\n{} pages show exactly their figures.\n",
             all.len(),
             all.iter().filter(|(_, letterhead)| letterhead.is_some()).count()
         ),

@@ -208,8 +208,8 @@ impl Verify {
             match is_confirmed || self.allow_unconfirmed {
             true => Ok(words),
             false => Err(Failure::Refused(
-                "no quorum has confirmed this bill, so its terms aren't bound and epochs may be missing or outdated; ask for a new \
-                 bill, or see what it does prove with --allow-unconfirmed"
+                "too few nodes have confirmed this bill, so its contracts' terms aren't proved, and epochs may be missing or outdated; \
+                 ask for a new bill, or see what it does prove with --allow-unconfirmed"
                     .to_owned(),
             )),
         }
@@ -358,20 +358,20 @@ fn words(proof: &Proof, verified: &Verified) -> String {
         .map(|(voters, needed)| format!("{needed} of {voters} are needed"))
         .collect();
     let held = match verdict.distance {
-        0 => format!("the header of block {}", proof.header.index),
+        0 => format!("block {}", proof.header.index),
         1 => format!(
-            "a header whose chain of 1 step leads back to block {}",
+            "the next block, which contains the hash of block {},",
             proof.header.index
         ),
         steps => format!(
-            "a header whose chain of {steps} steps leads back to block {}",
+            "a later block, whose chain of {steps} hashes leads back to block {},",
             proof.header.index
         ),
     };
     format!(
         "VALID: version {} of the seal of {} for epoch {} is final.\n\
          It covers {statements}: {} Wh in, {} Wh out{served}.\n\
-         Its digest {} is leaf {} of {} in block {} of cluster {}{generation}.\n\
+         Its hash {} is recorded in block {} of cluster {}{generation}.\n\
          {signers} signed {held} with {keys}; {}.\n\
          Proved: these nodes computed exactly this seal from the same log. Not proved: that the meters told the truth.",
         seal.version,
@@ -380,8 +380,6 @@ fn words(proof: &Proof, verified: &Verified) -> String {
         seal.energy_in,
         seal.energy_out,
         verdict.digest,
-        proof.path.leaf_index,
-        proof.header.count,
         proof.header.index,
         proof.header.cluster,
         quorums.join("; "),

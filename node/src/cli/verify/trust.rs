@@ -145,7 +145,7 @@ fn is_wrong_list(error: &VerifyError) -> bool {
 /// Why the signers' keys count, for a verdict.
 pub(super) fn whose_keys(is_endorsed: bool) -> &'static str {
     match is_endorsed {
-        true => "keys that are linked to your genesis",
+        true => "keys that can be traced to your genesis file",
         false => "keys on your list",
     }
 }

@@ -111,7 +111,7 @@ pub(crate) fn page_with(
             text_findings::render(&assessment, Detail::Full)
         ))
     ));
-    add("<details><summary>as a case file for replay</summary>");
+    add("<details><summary>as a scenario file, to run it again</summary>");
     add(&format!(
         "<pre>{}</pre></details>\n</body>\n</html>",
         escaped(source)

@@ -140,7 +140,10 @@ impl CommunityImport {
             summary["uncertifiedEpochs"] = recent.len().into();
             return call::print(&summary, true);
         }
-        outln!("{booked}; {} of all are estimated", thousands(estimated.into()));
+        outln!(
+            "{booked}; {} of the values are estimates",
+            thousands(estimated.into())
+        );
         let moment = |epoch: u64| files.clock.moment(epoch);
         match recent.first() {
             None => outln!(
