@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 use server::base::config::Cluster;
 
 use super::hosts::{Running, refused, with_card};
+use super::renewal::remove_records;
 use crate::common::cluster::SOON;
+use crate::common::http::{Request, Response};
 use crate::common::parties::Party;
 use crate::common::{copy, eventually};
 
@@ -74,6 +76,44 @@ fn a_node_on_all_addresses_follows_its_ports_and_never_falls_back_to_plain_http(
     assert_eq!(listens_at(&coop, 1), "[::]:3001 192.0.2.7:4000");
     fs::remove_file(coop.dir.join("data/https.key")).expect("the key");
     refused(&coop, &["node"], 2, "https.key: no such file");
+}
+
+#[test]
+fn an_operators_listeners_keep_their_ports() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let coop = Party::new(dir.path().join("coop"), 1);
+    make_card(&coop, "coop", "--host coop.example");
+    coop.ok(&["keys", "genesis", "../coop.card"]);
+    // What remains is a file of release 0.7.0 to which its operator has added the listeners.
+    remove_records(&coop.dir.join("cluster.toml"));
+
+    make_card(
+        &coop,
+        "coop",
+        "--host coop.example --api-port 443 --peer-port 4001 --renew",
+    );
+    assert_eq!(listens_at(&coop, 1), "[::]:3000 [::]:4000");
+}
+
+#[test]
+fn an_operators_listener_serves_plain_http_to_a_proxy_that_has_the_cards_certificate() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let coop = with_card(dir.path(), "coop", 1);
+    coop.ok(&["keys", "genesis", "../coop.card"]);
+    let file = coop.dir.join("cluster.toml");
+    let api = Cluster::read(&file).expect("valid").nodes[0].api.clone();
+    let address = api.trim_start_matches("https://");
+
+    // The record of the card stays, because a renewal also adds one to the file of an earlier release.
+    let listener = format!("\nbind_api = {:?}\npeer = ", address.replace("127.0.0.1", "[::]"));
+    let text = fs::read_to_string(&file).expect("the cluster file");
+    fs::write(&file, text.replace("\npeer = ", &listener)).expect("written");
+    fs::remove_file(coop.dir.join("data/https.key")).expect("the key");
+
+    let _node = Running::start(&coop, &[]);
+    eventually("the node answers in plain HTTP", SOON, || {
+        Request::get(address, "/readyz").send().filter(Response::is_ok)
+    });
 }
 
 #[test]

@@ -23,18 +23,24 @@ const DAY_MS: u64 = 86_400_000;
 
 /// Writes a card of this age into the customer's directory. Its node and admin keys come from `seeds`, and nothing listens at its address.
 fn write_card(shop: &Party, file: &str, seeds: [u8; 2], age_days: u64) {
+    write_card_for(shop, file, seeds, age_days, &format!("https://{}", shop.api));
+}
+
+/// Like [`write_card`], with another API address. Only one with `https://` gets a certificate.
+fn write_card_for(shop: &Party, file: &str, seeds: [u8; 2], age_days: u64, api: &str) {
     let [node, admin] = seeds.map(|seed| SigningKey::from_bytes(&[seed; 32]));
     let created = Timestamp::ZERO.plus(SystemClock.now().get() - age_days * DAY_MS);
-    let api = format!("https://{}", shop.api);
-    let made = HostCertificate::generate(&api, created).expect("a certificate");
-    let addresses = (api.as_str(), "127.0.0.1:1");
+    let made = api
+        .starts_with("https://")
+        .then(|| HostCertificate::generate(api, created).expect("a certificate"));
+    let addresses = (api, "127.0.0.1:1");
     let text = Card::issue_with_certificate(
         "coop",
         addresses,
         created,
         [&node, &admin],
         NEWEST,
-        Some(&made.certificate),
+        made.as_ref().map(|made| &made.certificate),
     );
     fs::write(shop.dir.join(file), text.expect("a card")).expect("written");
 }
@@ -53,7 +59,7 @@ fn warns(party: &Party, arguments: &[&str], expected: &str) {
 }
 
 /// Makes a cluster file look as release 0.7.0 wrote it.
-fn remove_records(file: &Path) {
+pub(super) fn remove_records(file: &Path) {
     let text = fs::read_to_string(file).expect("the cluster file");
     let kept = String::from_iter(text.split_inclusive('\n').filter(|line| !line.starts_with("##")));
     assert_ne!(kept, text);
@@ -104,6 +110,34 @@ fn without_a_leader_only_a_newer_card_with_both_known_keys_is_accepted() {
     ] {
         fs::remove_file(shop.dir.join(lost)).expect("a file");
         warns(&shop, &["keys", "genesis", "expired"], expected);
+    }
+}
+
+#[test]
+fn a_founding_card_never_silently_replaces_one_with_other_keys_or_another_host() {
+    for (founding_api, current_api) in [
+        ("https://coop.example:1", "https://coop.example:1"),
+        ("https://coop.example:1", "https://moved.example:1"),
+        ("https://coop.example:1", "https://[::1]:1"),
+        ("coop.example:1", "https://coop.example:1"),
+    ] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let shop = Party::new(dir.path().join("shop"), 0);
+        write_card_for(&shop, "founding", [1, 2], 20, founding_api);
+        write_card_for(&shop, "current", [3, 4], 10, current_api);
+        let read = |name: &str| fs::read_to_string(shop.dir.join(name)).expect(name);
+        let remove = |name: &str| fs::remove_file(shop.dir.join(name)).expect(name);
+
+        // This leaves the files that a customer has once it has accepted the current card.
+        shop.ok(&["keys", "genesis", "current"]);
+        let accepted = ["cluster.toml", "certificates.pem"].map(read);
+
+        remove("data/genesis.json");
+        warns(&shop, &["keys", "genesis", "founding"], "and keep it");
+        assert_eq!(["cluster.toml", "certificates.pem"].map(read), accepted);
+
+        remove("cluster.toml");
+        warns(&shop, &["keys", "genesis", "founding"], "replaces a newer one");
     }
 }
 

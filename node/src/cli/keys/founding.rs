@@ -109,11 +109,11 @@ impl MakeGenesis {
                 listening = files.bind_own_node(id, signed)?;
             }
             if cards::has_expired(signed) {
-                warn_of_certificate(card, id, "has expired");
+                warn_of_card(card, id, "carries a certificate that has expired");
             }
 
             // Since the founding, certificates may have been renewed.
-            if signed.certificate.is_none() || (founded && file.exists()) {
+            if founded && file.exists() {
                 continue;
             }
             if files.has_newer_card(id, signed)? {
@@ -121,9 +121,11 @@ impl MakeGenesis {
                     errln!("Your files have a newer card of {:?}, and keep it.", card.name);
                     continue;
                 }
-                warn_of_certificate(card, id, "replaces a newer one");
+                warn_of_card(card, id, "replaces a newer one");
             }
-            files.put(id, signed, "")?;
+            if signed.certificate.is_some() {
+                files.put(id, signed, "")?;
+            }
         }
 
         if let Some((id, path)) = &own {
@@ -150,9 +152,9 @@ impl MakeGenesis {
     }
 }
 
-fn warn_of_certificate(card: &Card, id: NodeId, problem: &str) {
+fn warn_of_card(card: &Card, id: NodeId, problem: &str) {
     errln!(
-        "warning: the certificate in the card of {:?} {problem}. To reach its node, get that party's renewed card, and run: {} CARD --id {id}",
+        "warning: the card of {:?} {problem}. To reach its node, get that party's renewed card, and run: {} CARD --id {id}",
         card.name,
         as_called("gridseal member add")
     );

@@ -58,7 +58,8 @@ impl EncryptionFlags {
         if let Some(member) = cluster.node(identity.node) {
             if files.is_none() && file.is_some_and(|file| serves_certificate_of_card(member, file)) {
                 return Err(at(&https_files(data).key)(
-                    "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `gridseal keys card` with --renew",
+                    "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `gridseal keys card` with --renew. \
+                     If a proxy serves that certificate, give the node another bind_api, such as a port of 127.0.0.1",
                 ));
             }
             let checked = check_scheme(member, files.is_some());
@@ -79,10 +80,17 @@ impl EncryptionFlags {
 
 /// Whether the node listens where the commands for cards put it, so that no proxy serves its card's certificate for it.
 fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
-    let is_direct =
-        member.bind_api == split_scheme(&member.api).1 || member.bind_api == all_addresses(&member.api);
-    is_direct
-        && MemberFiles::read(cluster_file).is_ok_and(|files| files.stored_certificate(member.id).is_some())
+    let (is_https, authority) = split_scheme(&member.api);
+    let Ok(files) = MemberFiles::read(cluster_file) else {
+        return false;
+    };
+    if !is_https || files.stored_certificate(member.id).is_none() {
+        return false;
+    }
+
+    // An operator who chose `[::]` may have a proxy on another host, at the same port.
+    let is_default = files.has_direct_listeners(member.id) && member.bind_api == all_addresses(&member.api);
+    is_default || member.bind_api == authority
 }
 
 /// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy may terminate TLS.

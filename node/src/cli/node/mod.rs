@@ -219,9 +219,10 @@ impl Node {
             peers_secret: identity.peers_secret,
             falsify,
         };
+        let network = listen::HostNetwork::of_node(self.id, file.as_deref());
         let mut seams = Seams {
             disk: Arc::new(FileDisk::new(directory.clone())),
-            network: Arc::new(listen::DualStackNetwork),
+            network: Arc::new(network),
             clock: Arc::new(SystemClock),
             entropy: Arc::new(SystemEntropy),
         };
@@ -240,7 +241,7 @@ impl Node {
                 suffered: suffered.clone(),
             });
             seams.network = Arc::new(CutNetwork {
-                inner: listen::DualStackNetwork,
+                inner: network,
                 suffered,
                 clients: clients.clone().unwrap_or_default(),
                 peers,

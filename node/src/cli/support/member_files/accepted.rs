@@ -2,8 +2,6 @@
 //!
 //! The record travels with that file to customers and into backups. It is a comment, because earlier releases refuse unknown options.
 
-use std::ops::Range;
-
 use ledger::{Genesis, NodeId, PublicKey};
 
 use super::{MemberFiles, whole_lines};
@@ -63,17 +61,13 @@ impl MemberFiles {
         Ok(founders.any(|(node, admin)| *node == (id, card.node_key) && *admin == card.admin_key))
     }
 
-    /// Whether these files have a later card of the same party for this node.
+    /// Whether these files have a later card for this node. Its keys don't matter, because a party may have replaced both.
     pub(in crate::cli) fn has_newer_card(&self, id: NodeId, signed: &SignedCard) -> Result<bool, Failure> {
-        let card = &signed.card;
         let record = self.record(id)?;
-        if let Some(record) = &record {
-            if record.node_key != card.node_key && record.admin_key != card.admin_key {
-                return Ok(false);
-            }
-            if record.created > card.created.get() {
-                return Ok(true);
-            }
+        if let Some(record) = &record
+            && record.created > signed.card.created.get()
+        {
+            return Ok(true);
         }
 
         // The files of earlier releases have no record, and a bundle may have been copied without its cluster file.
@@ -95,7 +89,7 @@ impl MemberFiles {
         };
         let line = format!("{} {}\n", label(id), record.text());
 
-        if let Some(old) = self.record_line(id) {
+        if let Some(old) = self.labelled_line(&label(id)) {
             self.text.replace_range(old, &line);
         } else if let Some(table) = self.layout()?.node(id) {
             self.append("");
@@ -106,10 +100,10 @@ impl MemberFiles {
     }
 
     fn record(&self, id: NodeId) -> Result<Option<Record>, Failure> {
-        let Some(line) = self.record_line(id) else {
+        let label = label(id);
+        let Some(line) = self.labelled_line(&label) else {
             return Ok(None);
         };
-        let label = label(id);
         match self.text[line]
             .trim()
             .strip_prefix(&label)
@@ -120,14 +114,6 @@ impl MemberFiles {
                 "expected a time and two keys after {label:?}; copy that line from a member's cluster file"
             ))),
         }
-    }
-
-    fn record_line(&self, id: NodeId) -> Option<Range<usize>> {
-        let label = label(id);
-        self.text
-            .match_indices(&label)
-            .map(|(start, _)| whole_lines(&self.text, start..start))
-            .find(|line| self.text[line.clone()].trim_start().starts_with(&label))
     }
 }
 

@@ -2,6 +2,9 @@
 //!
 //! A node can't simply listen at its DNS name. Debian and Ubuntu resolve a host's own name to 127.0.1.1, and behind NAT the name
 //! resolves to the router.
+//!
+//! A comment marks the lines that are written here. The same lines from an operator may belong to a proxy or a firewall that we can't see,
+//! so they mean no more than they did in earlier releases. The mark is not an option, because they refuse unknown ones.
 
 use std::net::IpAddr;
 
@@ -23,7 +26,17 @@ pub(in crate::cli) fn all_addresses(address: &str) -> String {
     format!("[::]:{}", address.rsplit(':').next().unwrap_or_default())
 }
 
+/// The start of the line that marks a node's listeners as those of its card.
+fn label(id: NodeId) -> String {
+    format!("## Direct listeners of node {id}:")
+}
+
 impl MemberFiles {
+    /// Whether the node's section has the mark of [`MemberFiles::bind_own_node`].
+    pub(in crate::cli) fn has_direct_listeners(&self, id: NodeId) -> bool {
+        self.labelled_line(&label(id)).is_some()
+    }
+
     /// In a new cluster file, makes the party's own node listen on all addresses if its card has a certificate for a DNS name.
     /// It then returns a notice for the user.
     pub(in crate::cli) fn bind_own_node(
@@ -41,7 +54,10 @@ impl MemberFiles {
 
         let bind_api = all_addresses(&own.card.api);
         let bind_peer = all_addresses(&own.card.peer);
-        let lines = format!("bind_api = {bind_api:?}\nbind_peer = {bind_peer:?}\n");
+        let lines = format!(
+            "{} [::] includes IPv4, and uses the card's ports and certificate.\nbind_api = {bind_api:?}\nbind_peer = {bind_peer:?}\n",
+            label(id)
+        );
         self.text
             .insert_str(whole_lines(&self.text, peer.span()).end, &lines);
         Ok(Some(format!(
@@ -52,6 +68,10 @@ impl MemberFiles {
 
     /// Gives the lines of [`MemberFiles::bind_own_node`] the ports of a new card, unless the operator has changed them.
     pub(super) fn follow_ports(&mut self, id: NodeId, card: &Card) -> Result<(), Failure> {
+        if !self.has_direct_listeners(id) {
+            return Ok(());
+        }
+
         let cluster = self.cluster()?;
         let Some(old) = cluster.node(id) else {
             return Ok(());

@@ -9,6 +9,7 @@ use std::io::{self, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use gridseal_client::certificate::Scope;
 use ledger::NodeId;
 use serde::Deserialize;
 use toml::{Spanned, Value};
@@ -119,15 +120,23 @@ impl MemberFiles {
         Ok(())
     }
 
-    /// The certificate from the node's card, as the bundle on disk has it.
+    /// The certificate from the node's card, as the bundle on disk has it. If the node has moved, it may be for another host than the
+    /// cluster file names.
     pub(in crate::cli) fn stored_certificate(&self, id: NodeId) -> Option<HostCertificate> {
-        let api = self.cluster().ok()?.node(id)?.api.clone();
         let (path, _) = self.read_bundle().ok()?;
         let bundle = fs::read_to_string(&path).ok()?;
         let all = gridseal_client::https::certificates(&path).ok()?;
-        all.into_iter()
-            .filter_map(|der| HostCertificate::new(der.to_vec(), &api).ok())
+        all.iter()
+            .filter_map(|der| host_certificate(der))
             .find(|certificate| bundle.contains(&format!("# node {id}\n{}", certificate.pem())))
+    }
+
+    /// The line of the cluster file that begins with `label`.
+    fn labelled_line(&self, label: &str) -> Option<Range<usize>> {
+        self.text
+            .match_indices(label)
+            .map(|(start, _)| whole_lines(&self.text, start..start))
+            .find(|line| self.text[line.clone()].trim_start().starts_with(label))
     }
 
     /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are the operator's to remove.
@@ -264,6 +273,13 @@ impl MemberFiles {
             ))
         })
     }
+}
+
+/// Reads a certificate in DER as that of a card, for whichever host it names.
+fn host_certificate(der: &[u8]) -> Option<HostCertificate> {
+    let host = Scope::of(der)?.hosts.pop().flatten()?;
+    let api = format!("https://{}:443", host.to_str());
+    HostCertificate::new(der.to_vec(), &api).ok()
 }
 
 /// The certificates of a PEM file, each after the line above it.
