@@ -22,3 +22,22 @@ fn a_shrunk_file_runs_the_program_beside_it_and_fails_until_that_is_mended() {
         }
     }
 }
+
+#[test]
+fn shrinking_a_shrunk_file_keeps_it_and_the_files_beside_it() {
+    let scenario =
+        "title = 't'\nseed = 7\nnodes = 1\nclients = 0\nduration = '1s'\n[[program]]\ncommand = ['false']";
+    let files = [
+        ("failed-7.toml", scenario),
+        ("failed-7.draft", "notes"),
+        ("failed-7-shrunk.draft", "notes"),
+    ];
+    let folder = Folder::with(&files);
+
+    let text = folder.run("shrink failed-7.toml --tries 0", 1);
+    assert_contains(&text, &["failed-7-shrunk.toml"]);
+    assert_contains(&folder.read("failed-7-shrunk.toml"), &["[[program]]"]);
+    for (name, text) in files {
+        assert_eq!(folder.read(name), text);
+    }
+}

@@ -50,7 +50,7 @@ use server::outln;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::env::clock::Time;
-use crate::support::{history_file, trace};
+use crate::support::{history_file, overwrite, trace};
 use crate::workload;
 use crate::workload::roster::Roster;
 
@@ -168,6 +168,11 @@ pub fn main(options: &Options) -> io::Result<bool> {
 }
 
 async fn run_and_print(options: &Options) -> io::Result<bool> {
+    let mut inputs = Vec::from_iter(options.file.clone());
+    inputs.extend(options.cluster.clone());
+    inputs.extend(options.gridseal.clone());
+    overwrite::check(&inputs, Vec::from_iter(options.html.clone()))?;
+
     if let Some(file) = &options.file {
         return scenario::main(file, options).await;
     }

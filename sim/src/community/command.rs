@@ -89,10 +89,10 @@ pub(crate) fn execute_with(
     folder
         .iter()
         .try_for_each(|folder| prepare(folder, &names, &scenario.inputs))?;
-    overwrite::check(
-        &scenario.inputs,
-        html.iter().chain(&output.args.log).cloned().collect(),
-    )?;
+    let mut outputs = Vec::from_iter(html.clone());
+    outputs.extend(output.args.log.clone());
+    outputs.extend(settings.fault_free_cache.clone());
+    overwrite::check(&scenario.inputs, outputs)?;
     can_write(html.as_deref())?;
     if !json {
         outln!("{}\n{}\n", case.title, tables::setting(&scenario));

@@ -89,7 +89,7 @@ impl Arguments {
 
     /// Runs one topology from a file in `drafts`, and keeps its scenario if it fails.
     fn run_one(&self, template: &Template, topology: Topology, drafts: &Path) -> io::Result<Run> {
-        let name = format!("{}-voters-{}.toml", topology.voters, topology.name());
+        let name = file_name(&topology);
         let (draft, mut case) = (drafts.join(&name), template.scenario(&topology));
         std::fs::write(&draft, case.to_toml()).map_err(|error| write_error(&draft, &error))?;
         let mut arguments = vec![OsString::from("replay"), draft.into()];
@@ -113,6 +113,11 @@ impl Arguments {
     }
 }
 
+/// The name of a topology's scenario file.
+fn file_name(topology: &Topology) -> String {
+    format!("{}-voters-{}.toml", topology.voters, topology.name())
+}
+
 /// Runs all topologies, prints the summary, and returns whether all passed. Progress goes to standard error.
 pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let cluster = args.cluster.as_deref().map(ClusterFile::read).transpose()?;
@@ -125,7 +130,12 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     for program in &template.case().programs {
         inputs.extend(program.input_files());
     }
-    overwrite::check(&inputs, Vec::from_iter(args.html.clone()))?;
+    let mut outputs = Vec::from_iter(args.html.clone());
+    for topology in &topologies {
+        outputs.push(args.out.join(file_name(topology)));
+    }
+    overwrite::check(&inputs, outputs)?;
+
     can_write(args.html.as_deref())?;
     if args.out.exists() && !args.out.is_dir() {
         let what = format!("--out: {} is a file; expected a folder", args.out.display());

@@ -15,7 +15,7 @@ use clap::Args;
 use crate::case::{Case, Expect, RunSpec};
 use crate::faults::Fault;
 use crate::support::child::{self, CaseOutcome, Judgement, ProgramOutcome};
-use crate::support::output;
+use crate::support::{output, overwrite};
 use crate::workload::Mix;
 
 /// Minimizes a failing seed or case.
@@ -39,7 +39,7 @@ pub struct ShrinkArgs {
     /// With --seed: a jointly founded cluster, as in `gridseal-sim run --parties`.
     #[arg(long, conflicts_with = "file")]
     pub parties: bool,
-    /// Output file; by default `failed-<seed>.toml`.
+    /// Output file; by default `failed-<seed>.toml`, or `failed-<seed>-shrunk.toml` if that is the input.
     #[arg(long)]
     pub out: Option<PathBuf>,
     /// Time budget, in real seconds.
@@ -81,15 +81,35 @@ impl ShrinkArgs {
         Ok(self.shrink()?.map(|(case, out)| (Case::of(case), out)))
     }
 
+    /// Chooses the file for the result, and checks that it can be written and is none of the case's inputs.
+    fn output_file(&self, case: &RunSpec) -> io::Result<PathBuf> {
+        let mut inputs = Vec::from_iter(self.file.clone());
+        for program in &case.programs {
+            inputs.extend(program.input_files());
+        }
+
+        let usual = PathBuf::from(format!("failed-{}.toml", case.seed));
+        let out = if let Some(out) = &self.out {
+            out.clone()
+        } else if study::overwritten_input(&inputs, std::slice::from_ref(&usual)).is_some() {
+            // A search that stopped early is continued by shrinking its result, which must work without further options.
+            PathBuf::from(format!("failed-{}-shrunk.toml", case.seed))
+        } else {
+            usual
+        };
+
+        overwrite::check(&inputs, vec![out.clone()])?;
+        output::can_write(Some(&out))?;
+        Ok(out)
+    }
+
     pub(crate) fn shrink(&self) -> io::Result<Option<(RunSpec, PathBuf)>> {
         let mut case = self.spec()?;
+        let out = self.output_file(&case)?;
 
-        let out = self
-            .out
-            .clone()
-            .unwrap_or_else(|| format!("failed-{}.toml", case.seed).into());
-        output::can_write(Some(&out))?;
-        let draft = out.with_extension("draft");
+        // Any name beside the output could be that of a user's file.
+        let drafts = tempfile::Builder::new().prefix("gridseal-shrink-").tempdir()?;
+        let draft = drafts.path().join("candidate.toml");
         #[expect(
             clippy::disallowed_methods,
             reason = "only limits the search's real time; no run depends on it"
@@ -99,12 +119,9 @@ impl ShrinkArgs {
         eprintln!("running the original case");
         let first = run_candidate(&case, &draft, budget)?;
         if let Some(refusal) = first.outcome.refusal() {
-            std::fs::remove_file(&draft)?;
             return Err(io::Error::other(format!("the scenario {refusal}")));
         }
         let Some(goal) = Goal::of(&case, &first) else {
-            // Ignore errors, because the draft may never have been written.
-            let _ = std::fs::remove_file(&draft);
             return Ok(None);
         };
         eprintln!("shrinking to what is needed to {goal}");
@@ -133,7 +150,6 @@ impl ShrinkArgs {
         let operations = first.counts.get("operations").copied().unwrap_or(0);
         let mut minimized = minimize_case(case, at_ms, operations, &mut fails);
         let expect = error.map_or_else(|| goal.regression_test(&minimized, &original, &draft, limit), Err);
-        let _ = std::fs::remove_file(&draft);
         minimized.expect = expect?;
         eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
 

@@ -2,10 +2,14 @@
 
 use super::{COMMUNITY, Folder, SCENARIO};
 
+const CLUSTER: &str = "[[node]]\nid = 1\napi = '127.0.0.1:3000'\npeer = '127.0.0.1:4000'\n";
+
 #[test]
 fn no_output_replaces_an_input() {
     let folder = Folder::with(SCENARIO);
     let community = COMMUNITY.replace("street.csv", "members.csv");
+    let hidden = SCENARIO.replace("community.toml", "../../community.toml");
+    std::fs::create_dir_all(folder.path("old/.fault-free-runs")).expect("a folder");
     let inputs = [
         ("noon.toml", SCENARIO),
         ("community.toml", &community),
@@ -16,6 +20,9 @@ fn no_output_replaces_an_input() {
         ),
         ("own.sh", "true"),
         ("bare.toml", "title = 'Bare'\nrules = 5\n"),
+        ("3-voters-intact.toml", "title = 'Failed'\nnodes = 3\n"),
+        ("cluster.toml", CLUSTER),
+        ("old/.fault-free-runs/noon.toml", &hidden),
     ];
     for (name, text) in inputs {
         folder.write(name, text);
@@ -32,7 +39,16 @@ fn no_output_replaces_an_input() {
         "replay plain.toml --log own.sh",
         "chaos bare.toml --html bare.toml",
         "chaos bare.toml --history bare.toml",
+        "chaos --cluster cluster.toml --history cluster.toml",
+        "chaos --gridseal own.sh --history own.sh",
         "exhaust bare.toml --html bare.toml",
+        "exhaust 3-voters-intact.toml --only intact --out .",
+        "exhaust 3-voters-intact.toml --only intact --out absent/..",
+        "shrink bare.toml --out bare.toml",
+        "shrink plain.toml --out own.sh",
+        "scenario bare.toml --cluster cluster.toml --log cluster.toml",
+        "scenario noon.toml --json --fault-free-cache members.csv",
+        "sweep old/.fault-free-runs/noon.toml --out old",
     ] {
         let said = folder.sim(line, 2);
         assert!(said.contains("the run reads this file"), "{line}: {said}");

@@ -52,7 +52,7 @@ use crate::faults::timeline;
 use crate::harness::cluster::ClusterSetup;
 use crate::harness::scenario::count_history;
 use crate::support::output::can_write;
-use crate::support::{overwrite, program, trace};
+use crate::support::{program, trace};
 use crate::tools::findings::Detail;
 use crate::tools::{html, scenario_report};
 use crate::workload::http::Http;
@@ -68,10 +68,6 @@ pub(super) async fn main(name: &Path, options: &Options) -> io::Result<bool> {
     let mut case = load(name)?;
     case.seed = options.seed.unwrap_or(case.seed);
     case.timing = cluster_file.as_ref().map(|file| file.timing).or(case.timing);
-
-    let mut inputs = vec![name.to_owned()];
-    inputs.extend(options.cluster.clone());
-    overwrite::check(&inputs, Vec::from_iter(options.html.clone()))?;
     can_write(options.html.as_deref())?;
 
     let mut cleanup = Cleanup::default();
