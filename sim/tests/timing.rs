@@ -57,6 +57,20 @@ fn a_cut_off_follower_is_no_outage_and_drawn_settings_are_reported() {
 }
 
 #[test]
+fn a_follower_that_lacks_only_its_link_to_the_leader_is_no_outage() {
+    let faults = "fault = [{ at = '1s', do = 'transfer', node = 1 }, { at = '2500ms', do = 'one-way', from = 1, to = 2 }]";
+    let expect = "expect = ['node 1 leads at 6500ms', 'writes resume within 100ms']";
+    let scenario = format!("{PROBES}duration = '6900ms'\n{expect}\n{faults}");
+    let result = Folder::with(&[("s.toml", &scenario)]).json("scenario s.toml", 0);
+
+    // The probe of node 2 waits from 5 s on, and the next one that can succeed is sent at 6 s.
+    let availability = &result["availability"];
+    let outage_from_ms = availability["longest_outage"]["from_ms"].as_u64();
+    assert!(outage_from_ms.expect("a wait") < 2_500, "{availability}");
+    assert_eq!(availability["longest_cut_off_wait"]["node"], 2);
+}
+
+#[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_longer_election_timeout_lengthens_the_outage_and_the_page_has_a_file_that_repeats_it() {
     let fault = "fault = [{ at = '7500ms', do = 'pause', node = 'leader', for = '8s' }]";

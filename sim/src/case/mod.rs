@@ -14,6 +14,7 @@ mod read;
 pub(crate) mod related;
 mod released;
 pub mod report;
+mod roles;
 pub(crate) mod run_report;
 pub(crate) mod settings;
 mod sidelined;

@@ -1,8 +1,13 @@
-//! Tells waits for the cluster from waits at a *sidelined* node: one that is cut off or down while a majority exists elsewhere.
+//! Tells waits for the cluster from waits at a *sidelined* node: one that is down, or cut off from the leader, while a majority
+//! exists elsewhere.
+//!
+//! Only the leader and the nodes that it reaches confirm writes. If a wait at another node counted, every pause of the other clients
+//! would look like an outage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use super::roles::Roles;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Topology};
 
 /// A write that had waited for less than this when its node was sidelined was merely under way.
@@ -29,24 +34,17 @@ pub(super) struct Sidelined {
 
 impl Sidelined {
     pub(super) fn of(events: &[Event]) -> Self {
-        let topologies = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
-            EventKind::Topology(topology) => Some((event.at_ms, topology)),
-            _ => None,
-        }));
-        let ends_ms = topologies
-            .iter()
-            .skip(1)
-            .map(|(at_ms, _)| *at_ms)
-            .chain([u64::MAX]);
+        let changes = changes(events);
+        let ends_ms = changes.iter().skip(1).map(|(at_ms, _)| *at_ms).chain([u64::MAX]);
 
         let mut all = Sidelined::default();
-        for ((from_ms, topology), until_ms) in topologies.iter().zip(ends_ms) {
-            let Some(nodes) = sidelined_nodes(topology) else {
+        for ((from_ms, nodes), until_ms) in changes.iter().zip(ends_ms) {
+            let Some(nodes) = nodes else {
                 all.without_majority.push(*from_ms..until_ms);
                 continue;
             };
             for node in nodes {
-                all.periods.entry(node).or_default().push(*from_ms..until_ms);
+                all.periods.entry(*node).or_default().push(*from_ms..until_ms);
             }
         }
         all
@@ -95,21 +93,50 @@ pub(super) fn overlap(a: &Range<u64>, b: &Range<u64>) -> bool {
     a.start.max(b.start) < a.end.min(b.end)
 }
 
-/// The nodes that no possible leader reaches. Returns `None` if no node could lead.
-fn sidelined_nodes(topology: &Topology) -> Option<BTreeSet<u64>> {
+/// Each time at which the [sidelined nodes](sidelined_nodes) changed, and who they were from then on.
+fn changes(events: &[Event]) -> Vec<(u64, Option<BTreeSet<u64>>)> {
+    let mut changes = Vec::new();
+    let mut roles = Roles::default();
+    let mut topology: Option<&Topology> = None;
+    for event in events {
+        if let EventKind::Topology(new) = &event.what {
+            topology = Some(new.as_ref());
+        } else if !roles.note(event) {
+            continue;
+        }
+        if let Some(topology) = topology {
+            changes.push((event.at_ms, sidelined_nodes(topology, &roles)));
+        }
+    }
+
+    changes.dedup_by(|(_, later), (_, earlier)| later == earlier);
+    changes
+}
+
+/// The voters that reach a majority.
+fn possible_leaders(topology: &Topology) -> Vec<u64> {
     let voters = BTreeSet::from_iter(topology.voters.iter().flatten().copied());
-    let can_lead = |leader: &&u64| {
-        let reached = voters.iter().filter(|node| topology.reaches(**leader, **node));
+    let can_lead = |leader: &u64| {
+        let reached = voters.iter().filter(|node| topology.reaches(*leader, **node));
         topology.is_quorum(&reached.copied().collect())
     };
-    let leaders = Vec::from_iter(voters.iter().filter(can_lead));
+    voters.iter().copied().filter(can_lead).collect()
+}
+
+/// The nodes that the leader doesn't reach, or between two leaders those that no possible one reaches. Returns `None` if no node could
+/// lead.
+fn sidelined_nodes(topology: &Topology, roles: &Roles) -> Option<BTreeSet<u64>> {
+    let leaders = match roles.leader(topology) {
+        Some((leader, _)) => vec![leader],
+        None => possible_leaders(topology),
+    };
     if leaders.is_empty() {
         return None;
     }
 
     let mut nodes = topology.stalled.clone();
     nodes.extend(topology.blocked.iter().map(|(_, to)| *to));
-    nodes.retain(|node| !leaders.iter().any(|leader| topology.reaches(**leader, *node)));
+    nodes.retain(|node| !leaders.iter().any(|leader| topology.reaches(*leader, *node)));
     Some(nodes)
 }
 
@@ -117,7 +144,53 @@ fn sidelined_nodes(topology: &Topology) -> Option<BTreeSet<u64>> {
 mod tests {
     use super::AttemptResult::{Done, NoResponse};
     use super::*;
+    use crate::faults::timeline::Role;
     use crate::support::trace::Origin;
+
+    #[test]
+    fn in_a_partial_partition_the_leader_decides_who_is_sidelined() {
+        let cut = |at_ms, links: &[(u64, u64)]| Event {
+            at_ms,
+            who: Origin::World,
+            what: EventKind::Topology(Box::new(Topology {
+                voters: vec![[1, 2, 3].into()],
+                stalled: BTreeSet::new(),
+                blocked: links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]).collect(),
+            })),
+        };
+        let role = |at_ms, node, role, term| Event {
+            at_ms,
+            who: Origin::Node(node),
+            what: EventKind::Role { role, term },
+        };
+        let events = [
+            cut(0, &[]),
+            role(100, 1, Role::Leads, 1),
+            role(100, 2, Role::Follows, 1),
+            role(100, 3, Role::Follows, 1),
+            cut(1_000, &[(1, 2)]),
+            role(1_500, 2, Role::Seeks, 1),
+            // During the election, all nodes wait for the cluster.
+            role(3_000, 3, Role::Seeks, 2),
+            role(4_000, 2, Role::Leads, 2),
+            role(4_000, 3, Role::Follows, 2),
+            // Node 2 still takes itself for the leader, but no majority is left.
+            cut(6_000, &[(1, 2), (1, 3), (2, 3)]),
+            cut(7_000, &[]),
+        ];
+
+        assert_eq!(
+            changes(&events),
+            [
+                (0, Some(BTreeSet::new())),
+                (1_000, Some(BTreeSet::from([2]))),
+                (3_000, Some(BTreeSet::new())),
+                (4_000, Some(BTreeSet::from([1]))),
+                (6_000, None),
+                (7_000, Some(BTreeSet::new())),
+            ]
+        );
+    }
 
     #[test]
     fn a_wait_at_a_sidelined_node_counts_only_while_no_majority_exists() {

@@ -7,6 +7,7 @@ use checkers::wording::{self, counted, list};
 use server::byzantine::ByzantineConfig;
 
 use crate::case::RunSpec;
+use crate::case::roles::Roles;
 use crate::case::verdict::Verdict;
 use crate::faults::Fault;
 use crate::faults::duration::duration;
@@ -214,31 +215,16 @@ pub(super) fn check_caught_up(
     }
 }
 
-/// Returns the leader at `at_ms` and the number of followers that it reaches. Together they must be a majority of the voters: a node
-/// that is cut off keeps its role for as long as it hears of no newer term.
+/// Returns the leader at `at_ms` and the number of followers that it reaches.
 fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
-    let mut roles = BTreeMap::new();
+    let mut roles = Roles::default();
     for event in events.iter().take_while(|event| event.at_ms <= at_ms) {
-        match (&event.what, event.who) {
-            (EventKind::Role { role, term }, Origin::Node(id)) => {
-                roles.insert(id, (*term, *role));
-            }
-            (EventKind::Down | EventKind::Stopped(_), Origin::Node(id)) => {
-                roles.remove(&id);
-            }
-            _ => {}
-        }
+        roles.note(event);
     }
-    let topology = topology_at(events, at_ms);
-    // If a term has two leaders, the higher id has replaced the lower.
-    for (&leader, &(term, role)) in roles.iter().rev() {
-        let followers = roles.iter().filter(|(_, now)| **now == (term, Role::Follows));
-        let mut group: BTreeSet<u64> = followers.map(|(node, _)| *node).chain([leader]).collect();
-        group.retain(|node| topology.reaches(leader, *node));
-        if role == Role::Leads && topology.is_quorum(&group) {
-            return Ok((leader, group.len() as u64 - 1));
-        }
+    if let Some(found) = roles.leader(&topology_at(events, at_ms)) {
+        return Ok(found);
     }
+
     let describe = |(node, (term, role)): (&u64, &(u64, Role))| match role {
         Role::Leads => format!("n{node} claimed to lead in term {term}"),
         Role::Follows => format!("n{node} followed in term {term}"),
@@ -247,7 +233,7 @@ fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
     Err(format!(
         "at {} no leader reached a majority of the voters (running: {})",
         duration(at_ms),
-        list(roles.iter().map(describe))
+        list(roles.by_node.iter().map(describe))
     ))
 }
 
