@@ -433,6 +433,7 @@ mod tests {
     fn writes_have_twice_as_long_beside_a_voter_that_half_works() {
         for unhealthy in [
             &[(1, Condition::SmallMtu)][..],
+            &[(1, Condition::BehindTunnel)],
             &[(1, Condition::Unreachable), (2, Condition::Slow)],
         ] {
             let mut lasting = begun(Situation::with(3, &[], unhealthy));
@@ -452,11 +453,39 @@ mod tests {
     }
 
     #[test]
-    fn each_voter_that_loses_large_packets_may_lead_once() {
-        let faulty = [1, 2, 3].map(|node| (node, Condition::SmallMtu));
-        let limits_ms =
-            [1, 2, 3].map(|count| begun(Situation::with(7, &[], &faulty[..count])).write_limits_ms());
-        assert_eq!(limits_ms, [(30_000, 20_000), (30_000, 30_000), (45_000, 45_000)]);
+    fn only_beside_a_tunnel_do_the_limits_grow_with_the_faulty_voters() {
+        use Condition::{BehindTunnel, Slow, SmallMtu};
+
+        for (conditions, expected) in [
+            (&[SmallMtu][..], (30_000, 20_000)),
+            (&[SmallMtu, SmallMtu], (30_000, 20_000)),
+            (&[SmallMtu, SmallMtu, SmallMtu], (30_000, 20_000)),
+            (&[BehindTunnel], (30_000, 20_000)),
+            (&[BehindTunnel, BehindTunnel], (30_000, 30_000)),
+            (&[BehindTunnel, BehindTunnel, Slow], (30_000, 30_000)),
+            (&[BehindTunnel, BehindTunnel, SmallMtu], (45_000, 45_000)),
+            (&[BehindTunnel, BehindTunnel, BehindTunnel], (45_000, 45_000)),
+        ] {
+            let faulty = Vec::from_iter((1..).zip(conditions.iter().copied()));
+            let lasting = begun(Situation::with(7, &[], &faulty));
+            assert_eq!(lasting.write_limits_ms(), expected, "{conditions:?}");
+        }
+    }
+
+    #[test]
+    fn two_voters_behind_a_tunnel_have_thirty_seconds() {
+        let faulty = [1, 2].map(|node| (node, Condition::BehindTunnel));
+        let mut lasting = begun(Situation::with(5, &[], &faulty));
+        for (write, expected) in [
+            (write(3, 30_999, GivenUp), &[][..]),
+            (write(4, 31_000, GivenUp), &[]),
+            (write(5, 31_000, GivenUp), &[]),
+            (write(3, 31_000, GivenUp), &[WRITES]),
+        ] {
+            lasting.note(write);
+            let found = broken(&mut lasting, sample(write.ended_ms, 10, 5));
+            assert_eq!(found, expected, "{write:?}");
+        }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use crate::oracle::book::quorum;
 pub const WRITES_MS: u64 = 15_000;
 /// The same while a voter is [`Condition::Slow`] or [`Condition::SmallMtu`].
 pub const DEGRADED_WRITES_MS: u64 = 30_000;
-/// How long it may take to replace one leader that is [`Condition::SmallMtu`].
+/// How long it may take to replace one leader that loses large packets.
 const STALLED_LEADER_MS: u64 = 15_000;
 /// The longest sync with which writes are promised.
 pub const MAX_SYNC_MS: u64 = 1_000;
@@ -40,6 +40,15 @@ pub enum Condition {
     Slow,
     /// Its heartbeats and votes pass, but its large packets are lost.
     SmallMtu,
+    /// Like [`Condition::SmallMtu`], but its large packets still reach the nodes on its own side of a tunnel.
+    #[doc(hidden)]
+    BehindTunnel,
+}
+
+impl Condition {
+    fn loses_large_packets(self) -> bool {
+        matches!(self, Condition::SmallMtu | Condition::BehindTunnel)
+    }
 }
 
 /// The quality of a link that is not cut. Later values are worse.
@@ -84,12 +93,18 @@ impl Situation {
     /// Whether some voter half works, so that writes have [`DEGRADED_WRITES_MS`] to resume.
     pub(super) fn is_degraded(&self) -> bool {
         let mut conditions = self.voters.values();
-        conditions.any(|is| matches!(is, Condition::Slow | Condition::SmallMtu))
+        conditions.any(|is| *is == Condition::Slow || is.loses_large_packets())
     }
 
     /// How long the voters that lose large packets may lead, one after the other.
+    ///
+    /// Only a tunnel earns this time. The nodes behind it get entries that the others lack, which makes them the likeliest successors.
     pub(super) fn stalled_leaders_ms(&self) -> u64 {
-        let stalled = self.voters.values().filter(|is| **is == Condition::SmallMtu);
+        if !self.voters.values().any(|is| *is == Condition::BehindTunnel) {
+            return 0;
+        }
+
+        let stalled = self.voters.values().filter(|is| is.loses_large_packets());
         stalled.count() as u64 * STALLED_LEADER_MS
     }
 
@@ -112,7 +127,7 @@ impl Situation {
         let certifies = |node: u64| {
             let signers = self.star(node).filter(|other| self.is_healthy(*other));
             // Signatures that are sent to the leader together may be too large for it.
-            signers.count() >= quorum(count) && self.voters[&node] != Condition::SmallMtu
+            signers.count() >= quorum(count) && !self.voters[&node].loses_large_packets()
         };
         let could_stay_leader = |(node, is): &(&u64, &Condition)| {
             let reached = self.star(**node);
@@ -166,7 +181,7 @@ impl Situation {
 
 #[cfg(test)]
 mod tests {
-    use super::Condition::{Doubtful, Hung, Slow, SmallMtu, Unreachable};
+    use super::Condition::{BehindTunnel, Doubtful, Hung, Slow, SmallMtu, Unreachable};
     use super::*;
 
     fn promises(situation: &Situation) -> (bool, bool) {
@@ -195,6 +210,7 @@ mod tests {
             ),
             (Situation::with(3, &[], &[(2, Slow)]), (true, true)),
             (Situation::with(3, &[], &[(1, SmallMtu)]), (true, false)),
+            (Situation::with(3, &[], &[(1, BehindTunnel)]), (true, false)),
             (
                 Situation::with(3, &[(1, 2), (1, 3)], &[(1, SmallMtu)]),
                 (true, true),

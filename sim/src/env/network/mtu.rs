@@ -34,12 +34,17 @@ impl Tunnel {
 }
 
 impl SimNet {
-    /// Whether large packets between this machine and other nodes are lost. A tunnel counts as a fault of its smaller side, because the
-    /// nodes of the other can work without it.
+    /// Whether large packets between this machine and other nodes are lost.
     pub(crate) fn loses_large_packets(&self, machine: IpAddr) -> bool {
+        let has_own_limit = self.0.lock().mtu(machine).is_some();
+        has_own_limit || self.is_behind_tunnel(machine)
+    }
+
+    /// A tunnel counts as a fault of its smaller side, because the nodes of the other can work without it.
+    pub(crate) fn is_behind_tunnel(&self, machine: IpAddr) -> bool {
         let state = self.0.lock();
         let is_behind = |tunnel: &Tunnel| tunnel.smaller_side().contains(&machine);
-        state.mtu(machine).is_some() || state.tunnels.iter().any(is_behind)
+        state.tunnels.iter().any(is_behind)
     }
 
     /// Replaces all tunnels.

@@ -264,6 +264,7 @@ fn a_tunnel_holds_up_large_packets_only_between_its_sides() {
                 mtu_bytes: 400,
             }]);
             assert!(net.loses_large_packets(ip(far[0])));
+            assert!(net.is_behind_tunnel(ip(far[0])));
             assert!(!net.loses_large_packets(ip(near[0])));
 
             a.write_all(&[1; 400]).await.unwrap();

@@ -132,6 +132,8 @@ impl Observer {
                 Condition::Doubtful
             } else if host.disk().is_hung() {
                 Condition::Hung
+            } else if world.net().is_behind_tunnel(host.ip()) {
+                Condition::BehindTunnel
             } else if world.net().loses_large_packets(host.ip()) {
                 Condition::SmallMtu
             } else if host.disk().faults().slow_sync == PerMillion::NEVER {
