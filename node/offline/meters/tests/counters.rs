@@ -476,12 +476,47 @@ fn an_accepted_leap_raises_the_derived_limit_of_its_file() {
     ] {
         let layout = format!("{SURE}{accepted}\n");
         assert_eq!(read("a.csv", &leaping(9, 1), &layout).totals().0, 204_800);
-        assert_eq!(read("a.csv", &leaping(9, 2), &layout).totals().0, 404_800);
+        let longer = try_read("a.csv", &leaping(9, 2), &layout).expect("a table");
+        assert_eq!(longer.totals().0, 404_800);
         assert!(draft(&leaping(20, 1), &layout).contains("max_kw = \"?\""));
 
         let limited = read("a.csv", &leaping(9, 1), &format!("{layout}max_kw = 30"));
         assert_eq!(limited.totals().0, 4_700);
     }
+}
+
+/// The totals are those of release 0.6.0, which asked only about the largest leap.
+#[test]
+fn each_jump_that_counts_beside_an_accepted_leap_is_named() {
+    let leap = |time| format!("a counter's leap at {time} is energy, and no false reading or new meter");
+    let check = |file: &[u8], accepted, energy, named: &[(&'static str, i64)]| {
+        let layout = format!("{SURE}accepted = [{:?}]", leap(accepted));
+        let found = try_read("a.csv", file, &layout).expect("a table");
+        assert_eq!(found.totals().0, energy);
+
+        let warnings = found
+            .summary
+            .guesses()
+            .map(|one| (one.what.clone(), one.watt_hours));
+        let expected = named.iter().map(|(time, rise)| (leap(*time), Some(*rise)));
+        assert_eq!(Vec::from_iter(warnings), Vec::from_iter(expected));
+    };
+
+    // The accepted leap raises the derived limit above two other jumps. Later, the meter is exchanged.
+    let hourly = file(HOUR, 96, |at| {
+        let jumps = [(8, 2_000_000), (20, 60_000), (70, 50_000), (85, -3_000_000)];
+        let passed = jumps.iter().filter(|(hour, _)| at >= *hour);
+        900_000 + 100 * at + passed.map(|(_, jump)| jump).sum::<i64>()
+    });
+    let named = [("2026-06-01T18:00:00Z", 60_100), ("2026-06-03T20:00:00Z", 50_100)];
+    check(&hourly, "2026-06-01T06:00:00Z", 2_119_500, &named);
+
+    // Spread over a day, both jumps are within the derived limit.
+    let daily = file(24 * HOUR, 60, |at| {
+        900_000 + 2_000 * at + 900_000 * i64::from(at >= 8) + 150_000 * i64::from(at >= 20)
+    });
+    let named = [("2026-06-20T22:00:00Z", 152_000)];
+    check(&daily, "2026-06-08T22:00:00Z", 1_170_000, &named);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::base::timestamp::IntervalLabel;
 use crate::counters::{Count, CounterId};
-use crate::output::advances::{Advance, Counts, usual_step};
+use crate::output::advances::{Advance, Counts, PowerLimits, usual_step};
 
 /// With this many readings, numbers that often fall are certainly not a counter's.
 const ENOUGH: usize = 8;
@@ -134,7 +134,7 @@ fn differences(
     let counts = Counts::new(&id, &counts, out.counters, out.report);
     let advances = match channel.direction {
         Direction::Net => counts.differences(),
-        _ => counts.explain(0).advances(out.report),
+        _ => counts.explain(PowerLimits::default()).advances(out.report),
     };
     let amount = |advance: Advance| Reading {
         start: advance.span.0,

@@ -7,7 +7,7 @@ use crate::base::timestamp::{IntervalLabel, Moment};
 use crate::counters::seams::Side;
 use crate::counters::{Count, CountAt};
 use crate::layout::Layout;
-use crate::output::advances::{Advance, Counts, usual_step};
+use crate::output::advances::{Advance, Counts, PowerLimits, usual_step};
 use crate::table::booking::Amount;
 use crate::table::stamp::{Stamp, calendar_day};
 
@@ -18,8 +18,8 @@ const SMALLEST_PART: usize = 2_048;
 #[derive(Default)]
 pub(super) struct Run {
     counts: Vec<Count>,
-    /// The limit of the parts that are booked already, which a quiet part must not lower.
-    least_watts: u64,
+    /// The limits of the parts that are booked already, which a quiet part must not lower.
+    limits: PowerLimits,
 }
 
 impl Register {
@@ -69,10 +69,7 @@ impl Register {
     }
 
     pub(super) fn end_run(&mut self, out: &mut Output<'_, '_, '_>) {
-        let Run {
-            mut counts,
-            least_watts,
-        } = std::mem::take(&mut self.counter);
+        let Run { mut counts, limits } = std::mem::take(&mut self.counter);
         if counts.is_empty() {
             return;
         }
@@ -81,7 +78,7 @@ impl Register {
         }
         let id = out.booking.counter_id(self.meaning.source);
         let counts = Counts::new(&id, &counts, &out.layout.counter_options, out.report);
-        self.book_advances(counts.explain(least_watts).advances(out.report), out);
+        self.book_advances(counts.explain(limits).advances(out.report), out);
     }
 
     /// Books most of the waiting readings. The last eighth stays, because later rows may show that it is a glitch.
@@ -103,12 +100,12 @@ impl Register {
         }
         let id = out.booking.counter_id(self.meaning.source);
         let counts = Counts::new(&id, &in_order, &out.layout.counter_options, out.report);
-        let mut explained = counts.explain(run.least_watts);
+        let mut explained = counts.explain(run.limits);
         let Some(cut) = explained.postpone(side, &times) else {
             // They are all false, or repeats of a frozen logger.
             return run.counts.retain(|count| !times.contains(&count.at));
         };
-        run.least_watts = explained.max_watts;
+        run.limits = explained.limits;
         run.counts = run
             .counts
             .iter()
@@ -161,6 +158,27 @@ mod tests {
             .read("a.csv", text.as_bytes(), &mut |value| values.push(value.drawn))
             .expect("a table");
         assert!(values == [70; 3_100]);
+    }
+
+    #[test]
+    fn a_jump_in_a_later_part_than_an_accepted_leap_is_counted_and_named() {
+        let row = |at: i64| {
+            let jumps = 200_000 * i64::from(at >= 4) + 30_000 * i64::from(at >= 8_640);
+            format!("{};{}\n", 1_780_272_000 + 900 * at, 8_000_000 + 70 * at + jumps)
+        };
+        let text = format!("Time;Import (Wh)\n{}", String::from_iter((0..=9_000).map(row)));
+        let leap = |time| format!("a counter's leap at {time} is energy, and no false reading or new meter");
+        let accepted = leap("2026-06-01T01:00:00Z");
+        let layout = format!("counter = true\nno_guess = true\naccepted = [{accepted:?}]");
+        let layout = Layout::from_toml(&layout).expect("a layout");
+
+        let mut drawn = 0;
+        let report = layout
+            .read("a.csv", text.as_bytes(), &mut |value| drawn += value.drawn)
+            .expect("a table");
+        assert_eq!(drawn, 860_000);
+        let named = Vec::from_iter(report.guesses().map(|guess| guess.what.clone()));
+        assert_eq!(named, [leap("2026-08-30T00:00:00Z")]);
     }
 
     /// Unit tests have small parts.
