@@ -65,8 +65,8 @@ fn a_follower_that_lacks_only_its_link_to_the_leader_is_no_outage() {
 
     // The probe of node 2 waits from 5 s on, and the next one that can succeed is sent at 6 s.
     let availability = &result["availability"];
-    let outage_from_ms = availability["longest_outage"]["from_ms"].as_u64();
-    assert!(outage_from_ms.expect("a wait") < 2_500, "{availability}");
+    let outage_ms = availability["longest_outage"]["ms"].as_u64();
+    assert!(outage_ms.expect("a wait") < 500, "{availability}");
     assert_eq!(availability["longest_cut_off_wait"]["node"], 2);
 }
 
