@@ -54,9 +54,11 @@ impl<'a> Shell<'a> {
         self.run_marked(page, "", "", "true");
     }
 
-    /// The same in a cluster that `gridseal up` starts, with a short demonstration.
+    /// The same in a cluster that `gridseal up` founds and starts, with a short demonstration.
     #[track_caller]
     pub(crate) fn run_beside_up(&self, page: &Page) {
+        // The prepared cluster keeps no log, unlike the reader's.
+        std::fs::remove_dir_all(self.cluster.data()).expect("the prepared keys");
         let up = "gridseal up --demo-epochs 4 >up.log & until grep -qs Ctrl-C up.log; do kill -0 $!; sleep 0.1; done\n";
         self.run_marked(page, "", up, "true");
     }
