@@ -241,6 +241,7 @@ fn changes_and_lists_show_the_figures_that_count() {
         "From 2090",
     );
     assert!(!said.contains("warning"), "{said}");
+    assert!(said.contains("Earlier epochs keep 20 kWh;"), "{said}");
 
     let list = says(
         cluster,

@@ -92,6 +92,67 @@ fn a_corrected_request_can_no_longer_be_approved() {
 }
 
 #[test]
+fn force_says_which_steps_and_offers_it_takes_back() {
+    let cluster = &trading();
+    let step = "ppa change mill --price 23ct --from 2091-01-01";
+    let restated = "ppa change mill --price 20ct --force";
+    let mistake = approval(&weir(cluster, step, 0, "not in effect yet"), "mill");
+    weir(cluster, restated, 0, "is withdrawn");
+    says(cluster, &mistake, 1, "was withdrawn");
+
+    let offer = weir(cluster, step, 0, "not in effect yet");
+    says(cluster, &approval(&offer, "mill"), 0, "and in effect");
+    let earlier = "ppa change mill --price 21ct --from 2090-01-01 --force";
+    weir(
+        cluster,
+        earlier,
+        0,
+        "Approving it drops the change to 23 ct and 5 kWh from 2091",
+    );
+    says(
+        cluster,
+        "ppa list --key mill.key",
+        0,
+        "(this drops its later changes) waits",
+    );
+}
+
+#[test]
+fn a_deferred_order_is_reported_alike_when_it_is_repeated() {
+    let cluster = &trading();
+    for _ in 0..2 {
+        let said = weir(
+            cluster,
+            "ppa order weir/site forge",
+            0,
+            "Without approval it applies from",
+        );
+        assert!(!said.contains("withdraw"), "{said}");
+    }
+}
+
+#[test]
+fn the_approver_learns_of_an_inherited_limit() {
+    let cluster = &trading();
+    let terms = json!({"contractId": "capped", "assetId": "weir/shed", "partnerId": "mill/shed", "direction": "to",
+        "energy": 25_000, "load_max": 20_000});
+    cluster.ok(1, "contract.add", &terms);
+    weir(
+        cluster,
+        "ppa change capped --energy 30kWh --from 2090-01-01",
+        0,
+        "not in effect yet",
+    );
+
+    says(
+        cluster,
+        "ppa list --key mill.key",
+        0,
+        "(its load_max allows only 20 kWh) waits",
+    );
+}
+
+#[test]
 fn a_waiting_request_says_who_sees_it_and_what_it_will_do() {
     let cluster = &trading();
     let change = "ppa change mill --energy 4kWh";

@@ -161,7 +161,10 @@ fn only_an_auditor_finds_who_signed_the_price(parties: &Parties) {
         (offer, coop, "pending", "operator coop/"),
         (approval, factory, "done", "operator factory/"),
     ] {
-        assert_eq!(line["key"], json!(identity::public(&party.key("own.key"))));
+        assert_eq!(
+            line["key"],
+            identity::key_x(&identity::public(&party.key("own.key")))
+        );
         assert_eq!(line["status"], status);
         assert!(line["signer"].to_string().contains(role), "{line}");
     }

@@ -35,7 +35,8 @@ pub(super) struct Line {
     #[serde(skip)]
     pub(super) time: Option<Timestamp>,
     pub(super) signer: Option<String>,
-    key: Option<PublicKey>,
+    /// In base64url, as all other commands show it.
+    key: Option<String>,
     #[serde(flatten)]
     pub(super) status: Status,
     pub(super) text: String,
@@ -113,6 +114,16 @@ impl<'a> Narrator<'a> {
             Action::Cosign { action } | Action::Withdraw { action } => *action,
             _ => effects.result.action,
         };
+        let pending = effects.ledger.access().pending(&digest, now);
+
+        // A request is never prolonged, so a later expiry means that it was superseded and has been made again.
+        if let Some(pending) = pending
+            && let Some(known) = self.requests.get(&digest)
+            && known.expires < pending.expires()
+        {
+            self.requests.remove(&digest);
+        }
+
         let request = self
             .requests
             .get(&digest)
@@ -120,7 +131,7 @@ impl<'a> Narrator<'a> {
             .filter(|request| now <= request.expires);
         let matches = request.is_some_and(|request| request.matches) || self.filter.matches(effects);
 
-        if let Some(pending) = effects.ledger.access().pending(&digest, now) {
+        if let Some(pending) = pending {
             self.requests.retain(|_, request| now <= request.expires);
             self.requests.entry(digest).or_insert(Request {
                 index,
@@ -138,7 +149,7 @@ impl<'a> Narrator<'a> {
             index,
             time: Some(now),
             signer: Some(signer(effects.ledger, &key)),
-            key: Some(key),
+            key: Some(base64url(&key.0)),
             status: match effects.outcome() {
                 None => Status::Repeated,
                 Some(Outcome::Refused { refusal }) => Status::Refused(refusal.code()),

@@ -152,10 +152,12 @@ impl Wording<'_> {
     }
 
     fn replacement(&self, new: &Replacement) -> String {
-        let ppa = self
-            .ledger
-            .ppa(&new.contract)
-            .map_or(&new.contract, |ppa| &ppa.terms().id);
+        let terms = self.ledger.ppa(&new.contract).map(|ppa| ppa.terms());
+        let ppa = terms.map_or(&new.contract, |terms| &terms.id);
+        let limit = match terms.and_then(|terms| terms.load_max) {
+            Some(max) if max < new.energy => format!(" (its load_max allows only {})", kwh(max.get())),
+            _ => String::new(),
+        };
         let from = match new.valid_from {
             Some(epoch) => self.start(epoch.get()),
             None => "the epoch after the last signature".to_owned(),
@@ -166,7 +168,7 @@ impl Wording<'_> {
             ""
         };
         format!(
-            "Change the PPA {} to {} at {}, as {}, from {from}{dropped}.",
+            "Change the PPA {} to {}{limit} at {}, as {}, from {from}{dropped}.",
             name(ppa),
             kwh(new.energy.get()),
             cents(new.price.get()),

@@ -182,7 +182,7 @@ impl Add {
         (request.energy_total, request.valid_until) = (self.total, self.to.is_some().then(|| epochs.end - 1));
         let response = session.send_dated(request, contract::Add::valid_from).await?;
         let effect = self.effect(session, energy, epochs.end);
-        if !session.report_waiting(&response, session.date()?, &effect) {
+        if !session.report_waiting(&response, session.date()?, &effect).await {
             let written: WrittenContract = response.parse(contract::Add::NAME)?;
             let first = written.fields.valid_from.unwrap_or(epochs.start);
             say(&format!("From {}, {effect}.", session.calendar.show(first)));

@@ -97,7 +97,13 @@ impl Change {
         let mut request = Replace::new(&newest.id, "", price, energy).drop_later(drops);
         request.valid_from = given;
         let response = send(&session, &ppa, request).await?;
-        if session.report_waiting(&response, given, &effect) {
+        if session.report_waiting(&response, given, &effect).await {
+            for version in lost {
+                say(&format!(
+                    "Approving it drops the change to {}.",
+                    describe_version(&session, version)
+                ));
+            }
             rivals::warn(&session, &ppa, &response.decode::<Pending>()?, price).await;
             if first < calendar.current() {
                 say(SENT_BILLS);
@@ -114,10 +120,8 @@ impl Change {
         ));
         for version in lost {
             say(&format!(
-                "The change to {} and {} from {} was dropped.",
-                cents(version.price),
-                kwh(version.energy),
-                calendar.show(version.valid_from)
+                "The change to {} was dropped.",
+                describe_version(&session, version)
             ));
         }
         if let Some(note) = written.note {
@@ -141,10 +145,11 @@ impl Change {
             .versions
             .iter()
             .filter(|version| !version.dropped && version.valid_from < first);
+        let load_max = ppa.current.fields.load_max.unwrap_or(i64::MAX);
         let figures = |version: &Version| {
             both(
                 self.price.map(|_| cents(version.price)),
-                self.energy.map(|_| kwh(version.energy)),
+                self.energy.map(|_| kwh(version.energy.min(load_max))),
             )
         };
         let mut kept: Vec<String> = earlier.map(figures).collect();
@@ -193,12 +198,19 @@ fn describe_loss(session: &Session<'_>, ppa: &Ppa, lost: &[&Version]) -> Option<
         format!(", and {} more", more.len())
     };
     Some(format!(
-        "this would drop the later change of {} to {} and {} from {}{more}",
+        "this would drop the later change of {} to {}{more}",
         quoted(ppa.id()),
-        cents(next.price),
-        kwh(next.energy),
-        session.calendar.show(next.valid_from)
+        describe_version(session, next)
     ))
+}
+
+fn describe_version(session: &Session<'_>, version: &Version) -> String {
+    format!(
+        "{} and {} from {}",
+        cents(version.price),
+        kwh(version.energy),
+        session.calendar.show(version.valid_from)
+    )
 }
 
 fn both(price: Option<String>, energy: Option<String>) -> String {

@@ -34,8 +34,10 @@ pub(super) async fn resolve(
         .map_or(0, |offer| offer.notice);
     let start = |request: &Request| request.start(calendar.next(), notice);
     let is_conflict = |old: &Waiting| {
-        // Repeating the first of two price steps, once it is approved, says nothing against the second.
-        let is_next_step = matches!(effect, Effect::Nothing) && start(&old.request) > start(new);
+        // Repeating the first of two price steps, once it is approved, says nothing against the second. With --force, however,
+        // restating the terms in force is how a user takes back a later offer.
+        let is_repetition = matches!(effect, Effect::Nothing) && !session.is_forced();
+        let is_next_step = is_repetition && start(&old.request) > start(new);
         !is_next_step && new.conflicts_with(&old.request, calendar.next(), notice)
     };
     let (conflicts, others): (Vec<_>, Vec<_>) = own_requests(session, ppas)

@@ -80,7 +80,8 @@ impl End {
         // For a key with roles, the ledger's own default is the next epoch, plus the notice.
         request.valid_from = if session.has_roles() { given } else { Some(wanted) };
         let response = session.send(&request).await?;
-        if session.report_waiting(&response, given, &format!("{id} delivers nothing")) {
+        let effect = format!("{id} delivers nothing");
+        if session.report_waiting(&response, given, &effect).await {
             return Ok(());
         }
         let written: WrittenContract = response.parse(Cancel::NAME)?;

@@ -83,7 +83,7 @@ impl Order {
 
             let request = Set::new(&self.seller, ids);
             let response = session.send_dated(request, Set::valid_from).await?;
-            if !session.report_waiting(&response, given, &effect) {
+            if !session.report_waiting(&response, given, &effect).await {
                 let order: Vec<Contract> = response.parse(Set::NAME)?;
                 let first = order
                     .first()

@@ -270,7 +270,12 @@ impl<'a> Session<'a> {
     }
 
     /// If the write waits for signatures, says what would then be the case and who must sign, and returns true.
-    pub(super) fn report_waiting(&self, response: &ApiResponse, from: Option<u64>, effect: &str) -> bool {
+    pub(super) async fn report_waiting(
+        &self,
+        response: &ApiResponse,
+        from: Option<u64>,
+        effect: &str,
+    ) -> bool {
         let Ok(waiting) = response.decode::<Pending>() else {
             return false;
         };
@@ -279,7 +284,9 @@ impl<'a> Session<'a> {
             |from| format!("Once approved, from {}", self.calendar.show(from)),
         );
         say(&format!("Signed, but not in effect yet. {when}, {effect}."));
-        if let Some(deferred) = waiting.valid_from {
+
+        let deferred_until = self.deferred_until(&waiting).await;
+        if let Some(deferred) = deferred_until {
             say(&format!(
                 "Without approval it applies from {}, after their notice.",
                 self.calendar.show(deferred)
@@ -290,10 +297,22 @@ impl<'a> Session<'a> {
             missing_in_words(&response.body["missing"])
         ));
         say(&format!("  gridseal approve {} --key FILE", waiting.pending.0));
-        if waiting.valid_from.is_none() {
+        if deferred_until.is_none() {
             say("Until then, you can withdraw it:");
             say(&self.withdrawal(waiting.pending.0));
         }
         true
+    }
+
+    /// The epoch from which a request applies without approval. Only the response to its first signature names that.
+    async fn deferred_until(&self, waiting: &Pending) -> Option<u64> {
+        if waiting.valid_from.is_some() {
+            return waiting.valid_from;
+        }
+
+        // The write has succeeded, so a failure of this read must not fail the command.
+        let query = access::Pending::new().digest(waiting.pending.0);
+        let page = self.client.fetch(0, &query).await.ok()?;
+        page.actions.first()?.deferred_until
     }
 }

@@ -170,14 +170,21 @@ pub(super) struct Waiting {
     missing: Missing,
     /// The epoch from which it applies even without them.
     pub(super) deferred_until: Option<u64>,
+    /// What it does beyond its figures, in parentheses, or nothing.
+    caveats: String,
 }
 
 impl Waiting {
     /// What waits for whom, as it follows "the" or "your".
     pub(super) fn describe(&self, calendar: &Calendar) -> String {
-        let what = self.request.describe(calendar);
+        let what = self.request.describe(calendar) + &self.caveats;
         let whom = missing_in_words(&json!(self.missing));
+        let needs_nobody = self.missing.parties.is_empty() && self.missing.admins == 0;
         match self.deferred_until {
+            Some(epoch) if needs_nobody => format!(
+                "request to {what} applies from {}, or sooner if it is signed again",
+                calendar.show(epoch)
+            ),
             Some(epoch) => format!(
                 "request to {what} applies from {}, or sooner if {whom} approve it",
                 calendar.show(epoch)
@@ -185,6 +192,31 @@ impl Waiting {
             None => format!("request to {what} waits for {whom}"),
         }
     }
+}
+
+/// What an approver of a new version can't tell from its price and energy.
+fn caveats(action: &Action, ppas: &[Ppa]) -> String {
+    let Action::ReplaceContract { replacement } = action else {
+        return String::new();
+    };
+
+    let mut caveats = Vec::new();
+    let ppa = ppas
+        .iter()
+        .find(|ppa| ppa.has_version(replacement.contract.as_str()));
+    if let Some(max) = ppa.and_then(|ppa| ppa.current.fields.load_max)
+        && max < replacement.energy.get()
+    {
+        caveats.push(format!("its load_max allows only {}", kwh(max)));
+    }
+    if replacement.drop_later {
+        caveats.push("this drops its later changes".to_owned());
+    }
+
+    if caveats.is_empty() {
+        return String::new();
+    }
+    format!(" ({})", caveats.join("; "))
 }
 
 /// Of the actions that a query selects, those that add a PPA or change one of these.
@@ -203,14 +235,17 @@ pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Resul
                 item.action = single.actions.pop().and_then(|whole| whole.action);
             }
 
-            if let Some(encoded) = item.action
-                && let Some(request) = Request::of(&decode_action(&encoded, digest)?, ppas)
-            {
+            let Some(encoded) = item.action else {
+                continue;
+            };
+            let action = decode_action(&encoded, digest)?;
+            if let Some(request) = Request::of(&action, ppas) {
                 found.push(Waiting {
                     request,
                     digest,
                     missing: item.missing,
                     deferred_until: item.deferred_until,
+                    caveats: caveats(&action, ppas),
                 });
             }
         }
