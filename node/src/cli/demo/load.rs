@@ -68,7 +68,7 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
 
 /// Settles and seals every epoch of the week that is not sealed yet.
 pub(super) async fn run(client: &Client, week: &Week) -> Result<Done, Failure> {
-    let progress = Progress::new("settlements", week.settlements());
+    let progress = Progress::new("meter values", week.settlements());
     let done = stream::iter(week.epochs.chunks(WINDOW).enumerate())
         .map(|(turn, rows)| window(client, turn, week, rows, &progress))
         .buffer_unordered(AT_ONCE)
