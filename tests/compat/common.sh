@@ -44,6 +44,8 @@ one_node() {
 }
 # record FOLDER ACTION PARAMETERS: prints a line of said.jsonl.
 record() { call "$1" "$2" @- <<<"$3" | jq -c "[\"$2\", $3, .]"; }
+# Turns the output of `log --json` into a list, without the wording, which may change.
+log_lines() { jq -cse 'map(del(.text)) | select(length > 0)'; }
 pack() {
     tar --sparse --owner=0 --group=0 --sort=name --mtime=2024-06-03 -cf packed.tar "${@:2}"
     if grep -qF "$work" packed.tar; then echo "$1 would name the temporary directory" >&2 && exit 1; fi

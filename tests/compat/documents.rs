@@ -3,8 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use super::differences::assert_unchanged;
+use super::parties::{relocate, run_json};
 use super::{extract, fixtures, fixtures_since};
 use crate::common::parties::Party;
 
@@ -53,6 +55,22 @@ fn cards_with_hosts_give_the_same_genesis_and_certificates() {
         assert_eq!(
             read(user, "certificates.pem"),
             read(user, "hosts/certificates.pem")
+        );
+    });
+}
+
+#[test]
+fn a_cluster_file_remembers_its_last_accepted_card() {
+    with_archives(&fixtures_since([0, 8, 0], "documents.tar.gz"), |user| {
+        let customers = [Party::new(user.dir.join("customer"), 1)];
+        relocate(&customers);
+        let [customer] = &customers;
+        let (code, out, error) = customer.run(&["member", "add", "older.card", "--id", "1"]);
+        assert!(code == 1 && error.contains("--allow-older"), "{out}{error}");
+        assert_unchanged(
+            "the older card",
+            &json!({"node": 1, "checked": false, "missing_admins": null}),
+            &run_json(customer, "member add older.card --id 1 --allow-older --json"),
         );
     });
 }

@@ -10,7 +10,7 @@ use super::parties::{FIRST, check_responses, run, run_json, start};
 use crate::common::parties::Party;
 
 /// Seals these epochs, and returns the asset's bill for them.
-fn bill(node: &Party, asset: &str, first: u64, last: u64) -> Value {
+pub(super) fn bill(node: &Party, asset: &str, first: u64, last: u64) -> Value {
     let period = format!("--from {first} --to {last}");
     run(node, &format!("seal {period}"));
     run_json(

@@ -20,7 +20,7 @@ pub(super) fn with_node(file: &str, check: impl Fn(&mut [Party; 1])) {
     }
 }
 
-fn with_copy(archive: &Path, check: impl Fn(&mut [Party; 1])) {
+pub(super) fn with_copy(archive: &Path, check: impl Fn(&mut [Party; 1])) {
     let dir = tempfile::tempdir().expect("a temporary directory");
     extract(archive, dir.path());
     let mut nodes = [Party::new(dir.path().to_owned(), 1)];

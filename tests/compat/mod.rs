@@ -6,15 +6,17 @@
 //!   every journal, seal and proof. Made by [`generate`].
 //! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
 //!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Since 0.6.0, also a node's keys after
-//!   two renewals, and since 0.7.0 a PPA with signed and pending versions. Made by `parties.sh`.
+//!   two renewals, and since 0.7.0 a PPA with signed and pending versions. Since 0.8.0, also the backup's log as JSON, and a host
+//!   with a certificate and its backup. Made by `parties.sh`.
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Since 0.7.0, also bills with versions, their
-//!   invoices, and cards with certificates. Made by the same run.
+//!   invoices, and cards with certificates. Since 0.8.0, also a customer's cluster file with its last accepted card. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
 //! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Since 0.6.0, also
 //!   a backup with its cluster file, and a proof with endorsements. Made by `forward.sh`.
 //! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked readings, and a forwarder that awaits consent,
 //!   with its metrics. Made by `unfinished.sh`.
+//! - `cleared.tar.gz`: a node that `gridseal up` founded, with its log and with values that `import --clear` has marked. Made by `cleared.sh`.
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses. Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
@@ -35,6 +37,7 @@
 //! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/clients/python/tests/test_compat.py`.
 
 mod adopted;
+mod cleared;
 mod community;
 mod decoding;
 mod differences;

@@ -71,6 +71,18 @@ pub(super) fn check_responses(node: &Party, reader: &Party, file: &str) {
     }
 }
 
+/// Compares the output of a `log` command with the list in the file.
+pub(super) fn check_log(party: &Party, line: &str, file: &str) {
+    let recorded = fs::read(party.dir.join(file)).expect(file);
+    let recorded = serde_json::from_slice(&recorded).expect("JSON");
+    let current: Vec<Value> = run(party, line)
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("JSON"))
+        .collect();
+    assert!(current.iter().all(|action| action["text"].is_string()));
+    assert_unchanged(line, &recorded, &Value::Array(current));
+}
+
 /// Corrects an archived epoch with the stored roles and contract, bills the difference to the earlier build's bill, and audits the log.
 fn continue_trading([_, factory, grid]: &[Party; 3], recoveries: u64) {
     let value = format!("meterId=coop/roof epoch={FIRST} drawn=-500 label=day");
@@ -194,6 +206,49 @@ fn a_backup_passes_the_audit_and_is_restored() {
         }
         start(&mut parties.all);
         continue_trading(&parties.all, 2);
+    }
+}
+
+#[test]
+fn the_log_of_a_backup_has_the_same_signers_and_results() {
+    for archive in fixtures_since([0, 8, 0], "parties.tar.gz") {
+        let parties = unpack(&archive);
+        let line = "log --from ../backup -n 1000 --zone Europe/Vienna --json";
+        check_log(&parties.all[2], line, "../log.json");
+    }
+}
+
+#[test]
+fn a_host_is_restored_with_the_certificates_and_key_files_of_its_backup() {
+    for archive in fixtures_since([0, 8, 0], "parties.tar.gz") {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        extract(&archive, dir.path());
+        let hosts = [Party::new(dir.path().join("new"), 1)];
+        let [new] = &hosts;
+        let old = dir.path().join("host");
+        let backup = old.join("backup");
+
+        let manifest = fs::read(backup.join("backup.json")).expect("the manifest");
+        let manifest: Value = serde_json::from_slice(&manifest).expect("JSON");
+        let keys = ["data/admin.key", "data/https.key", "data/node-1/node.key"];
+        assert_eq!(manifest["private_files"], json!(keys));
+        fs::create_dir_all(new.dir.join("data/node-1")).expect("a directory");
+        for key in keys {
+            fs::copy(old.join(key), new.dir.join(key)).expect(key);
+        }
+        fs::copy(backup.join("cluster.toml"), new.dir.join("cluster.toml")).expect("the cluster file");
+        relocate(&hosts);
+
+        let recover = ["recover", "--from", "../host/backup", "--yes"];
+        let (code, out, error) = new.run(&recover);
+        assert!(
+            code == 2 && error.contains("backup/certificates.pem"),
+            "{out}{error}"
+        );
+        fs::copy(backup.join("certificates.pem"), new.dir.join("certificates.pem"))
+            .expect("the certificates");
+        // The node isn't started, because its certificate has expired since.
+        new.ok(&recover);
     }
 }
 

@@ -76,7 +76,7 @@ record_books() {
 }
 exec >/dev/null
 
-mkdir "${parties[@]}" single upgraded documents documents/{study,unfinished,hosts}
+mkdir "${parties[@]}" single upgraded documents documents/{study,unfinished,hosts,customer}
 for id in 1 2 3; do
     party=${parties[id - 1]}
     at "$party" keys card --name "$party" --api "127.0.86.$id:23000" --peer "127.0.86.$id:24000" >"documents/$party.card"
@@ -136,6 +136,9 @@ majority access.setAdmins admins:="$(jq -c ". + [\"$(at coop keys new fourth.key
 book 14 14 1500
 for party in "${parties[@]}"; do admin "$party" access.setAdmins admins:="$admins"; done
 
+# The id is taken, which puts a refusal into the log.
+call coop contract.add contractId=first-own assetId=coop/first-a partnerId=coop/first-b direction=to energy=6 2>/dev/null && exit 1
+
 # The backup has these actions pending in its snapshot, and the second signatures in its log.
 change coop --price 35ct --energy 800Wh --from $((first + 3))
 admin coop access.grant key="$(<factory.pub)" role=reader scope=coop/roof
@@ -169,6 +172,8 @@ change coop --price 99ct
 record factory access.pending '{}' | jq -c 'del(.[2].actions[] | .summary, .about)' >pending.jsonl
 at factory backup ../backup
 at grid audit --from ../backup --json | jq 'del(.log_bytes)' >audit.json
+at grid log --from ../backup -n 1000 --zone Europe/Vienna --json | log_lines >log.json
+jq -e '["done", "refused", "pending", "deferred"] - map(.status) == [] and any(.requested_in)' log.json
 at coop member snapshot --id 1
 stop KILL
 
@@ -184,6 +189,25 @@ at named keys card --name named --host coop.example >documents/hosts/named.card
 at numbered keys card --name numbered --host 127.0.86.4 --api-port 23000 --peer-port 24000 >documents/hosts/numbered.card
 at named keys genesis ../documents/hosts/{named,numbered}.card | sed -n 's/^Fingerprint: *//p' | grep . >documents/hosts/fingerprint.txt
 cp named/{data/genesis.json,certificates.pem} documents/hosts
+
+# A customer that has accepted a second card. Neither card has a certificate, so only the cluster file says which is newer.
+mkdir founder
+for card in older newer; do
+    at founder keys card --name founder --api 127.0.86.1:23000 --peer 127.0.86.1:24000 >"documents/customer/$card.card"
+    offset=$((offset + 60))
+done
+at documents/customer keys genesis older.card
+at documents/customer member add newer.card --id 1
+
+# A host with a certificate, and its backup.
+mkdir host
+at host keys card --name host --host 127.0.86.1 --api-port 23000 --peer-port 24000 >host.card
+at host keys genesis ../host.card
+options >>host/cluster.toml
+start host
+at host backup backup
+stop KILL
+rm -r host/data/node-1/disk
 
 # A cluster as `keys init` makes it by default, which certifies a study.
 one_node >single/cluster.toml
@@ -250,5 +274,5 @@ cp upgraded/data/genesis.json documents/unfinished
 record_books upgraded 2 roof shop flat >upgraded/said.jsonl
 stop KILL
 
-pack parties.tar.gz "${parties[@]}" single upgraded backup said.jsonl pending.jsonl audit.json
+pack parties.tar.gz "${parties[@]}" single upgraded host backup said.jsonl pending.jsonl audit.json log.json
 pack documents.tar.gz -C documents .

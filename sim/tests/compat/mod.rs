@@ -127,3 +127,12 @@ fn released_timings_and_an_example_by_name_run() {
     }
     run(dir.path(), "scenario ppa-partition");
 }
+
+#[test]
+fn released_trades_deliver_and_bill_the_same() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    for path in fixtures("trade.toml") {
+        std::fs::copy(path, dir.path().join("trade.toml")).expect("a copy");
+        run(dir.path(), "scenario trade.toml");
+    }
+}
