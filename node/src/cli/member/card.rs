@@ -104,7 +104,7 @@ fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failu
     errln!("No leader answered: {}.", text::printable(&cause));
     errln!(
         "Nothing was checked with the cluster or signed. The card has the keys that you last accepted for node {id}, so your files were \
-         updated. If that node has moved, a majority of the admins must repeat this command once there is a leader, or sign a recovery."
+         updated. If that node has moved, a majority of the admins must repeat this command once there is a leader, also after a recovery."
     );
     if options.json {
         return client::print(

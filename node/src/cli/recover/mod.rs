@@ -114,8 +114,8 @@ impl Recover {
         // Test readiness, because a node that has just started names its last leader even without a majority.
         if let Some((node, _)) = running.iter().find(|(_, status)| status.is_ready()) {
             return Err(Failure::Refused(format!(
-                "the cluster is working: node {node} has a leader. To replace a lost node, use `gridseal member`. To go back to \
-                 an earlier state, stop all nodes first"
+                "the cluster is working, or was a few seconds ago: node {node} runs and knows a leader. To replace a lost node, use \
+                 `gridseal member`. To recover from a lost majority or go back to an earlier state, stop all nodes first"
             )));
         }
         let disks = local_nodes::disks(data);
