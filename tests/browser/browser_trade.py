@@ -67,6 +67,22 @@ def demonstration(page: Page, url: str) -> None:
         assert abs(float(text.removesuffix(" kWh")) * 1000 - wh) < 6, (figures, wh)
 
 
+def placeholder_prices(page: Page, url: str) -> None:
+    """The ledger holds 0 for a generated contract whose price is in a community file. That is no average of 0 ct."""
+    def without_prices(route):
+        response = route.fetch()
+        route.fulfill(response=response, body=re.sub(r'"price":\d+', '"price":0', response.text()))
+
+    average = page.get_by_role("region", name="A day of trading").locator("dd").nth(1)
+    page.route(re.compile(r"/balancing/epoch\?"), without_prices)
+    page.reload()
+    expect(average).to_have_text("–")
+
+    page.unroute_all(behavior="wait")
+    page.reload()
+    expect(average).to_contain_text("ct/kWh")
+
+
 def desktop(page: Page, url: str) -> None:
     """The node that is cut off is the leader. Afterwards, the bill has what the page shows."""
     leader = call(url, "cluster/status")["leader"]
@@ -273,7 +289,8 @@ def main(url: str, folder: str | None = None) -> None:
         if folder:
             pictures(page, folder)
         else:
-            for step in (demonstration, desktop, links, clicking, reloading, two_cut_off, typing, forgery, miscalculation, phone, second_buyer, lists):
+            for step in (demonstration, placeholder_prices, desktop, links, clicking, reloading, two_cut_off, typing, forgery, miscalculation, phone,
+                         second_buyer, lists):
                 step(page, url)
         browser.close()
     assert not troubles, troubles

@@ -138,8 +138,8 @@ fn wrong_dates_and_missing_values_are_named_until_they_are_corrected() {
     let said = bill(cluster, "2.00");
     for part in [
         "warning: the PPA `mill` lacks meter values of `weir` in 1 epoch(s) between 2020-01-01 00:30+00:00 and 2020-01-01 00:45",
-        "note: the PPA `mill` starts at 2020-01-01 00:15+00:00, after 1 epoch(s)",
-        "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, before 1 epoch(s)",
+        "note: the PPA `mill` starts at 2020-01-01 00:15+00:00, so it doesn't cover 1 earlier epoch(s)",
+        "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch(s)",
     ] {
         assert!(said.contains(part), "{said}");
     }

@@ -21,7 +21,7 @@ const LEGEND: &str = r#"<p class="legend">
 <span><svg viewBox="0 0 30 24"><path class="cut" d="M0 12H30"/></svg>cut link</span>
 <span><svg viewBox="0 0 30 24"><circle class="node leader" cx="15" cy="12" r="9"/></svg>last elected leader</span>
 <span><svg viewBox="0 0 30 24"><circle class="node faulty" cx="15" cy="12" r="9"/></svg>faulty node</span>
-<span>(✓) without a promise</span></p>
+<span>(✓) went on, although not promised</span></p>
 <p class="legend">A name lists what is broken, and an arrow shows what still works: <b>cut12</b> blocks both directions between nodes 1 and 2,
 while <b>oneway12</b> blocks only messages from 1 to 2, and so leaves an arrow from 2 to 1.</p>"#;
 

@@ -48,8 +48,8 @@ impl Course {
         match self {
             Course::AsPromised => "went on, as promised",
             Course::NotShown => "promised, but not seen",
-            Course::Anyway => "went on without a promise",
-            Course::NotPromised => "neither promised nor seen",
+            Course::Anyway => "went on, although not promised",
+            Course::NotPromised => "not promised, and not seen",
         }
     }
 }

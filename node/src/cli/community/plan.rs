@@ -156,10 +156,10 @@ impl Comparison {
                 say("The terms are recorded, but some meters or contracts don't match them.");
             }
             say(&format!(
-                "To set under `{}`: {} of the assets and {} of the contracts.",
-                session.ids.scope(),
+                "Applying the file sets {} asset(s) and {} contract(s) in the ledger, with ids that begin with `{}`.",
                 plan.assets(),
-                plan.contracts()
+                plan.contracts(),
+                session.ids.scope()
             ));
         }
         if let Some(month) = plan.reopens {

@@ -69,7 +69,7 @@ impl fmt::Display for Booked {
             )?;
         }
         if self.late > 0 {
-            write!(f, ", {late} arrived after a seal")?;
+            write!(f, ", {late} fell in epochs that were already sealed")?;
         }
         if self.sealed > 0 {
             write!(f, ", {sealed} epochs sealed")?;

@@ -208,7 +208,7 @@ impl<'a> StreetMarket<'a> {
                         reachable = Some(place);
                     }
                     None => outln!(
-                        "The houses at node {} got no answer before the gate of epoch {next}.",
+                        "The houses at node {} got no answer before the auction for epoch {next} closed.",
                         self.sites[place].node
                     ),
                 }

@@ -15,9 +15,9 @@ const GREEN: &str = "#00704f";
 
 /// Each kind of line with its colour, thickness and meaning. The thinner ones come later, so that they stay visible.
 const LINES: [(Standing, &str, f64, &str); 3] = [
-    (Standing::Current, "#56b4e9", 5.0, "same digest"),
+    (Standing::Current, "#56b4e9", 5.0, "same results"),
     (Standing::Behind, PURPLE, 2.0, "behind"),
-    (Standing::Differs, RED, 2.0, "different digest"),
+    (Standing::Differs, RED, 2.0, "different results"),
 ];
 
 /// The vertical axis.

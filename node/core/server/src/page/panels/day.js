@@ -2,6 +2,7 @@
 
 import { energy, h, moment, read, section, span, to } from '../base.js'
 import { gridFlows } from '../epoch.js'
+import { hasPrice } from '../generated.js'
 import { CENT, cost } from '../money.js'
 
 const DAY_MS = 86_400_000
@@ -22,6 +23,7 @@ async function readTotals(summary) {
     ...gridFlows(data),
     traded: sum(data.deliveries, one => one.energy),
     worth: sum(data.deliveries, one => cost(one.energy, one.price)),
+    hasPrices: data.deliveries.every(hasPrice),
     isPartial: data.contracts > data.deliveries.length,
   }
 }
@@ -77,7 +79,7 @@ export function daySection({ totals, peak }, ms) {
   const price = (total('worth') / CENT / (total('traded') / 1000)).toLocaleString(undefined, { maximumFractionDigits: 1 })
   const figures = [
     ['Traded by contract', `${isPartial ? 'over ' : ''}${energy(total('traded'))}`],
-    ['Average price', `${isPartial ? 'about ' : ''}${price} ct/kWh`],
+    ['Average price', totals.every(one => one.hasPrices) ? `${isPartial ? 'about ' : ''}${price} ct/kWh` : '–'],
     ['From the grid', energy(total('fromGrid'))],
     ['To the grid', energy(total('toGrid'))],
   ]

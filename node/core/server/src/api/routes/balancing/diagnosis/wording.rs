@@ -93,12 +93,12 @@ pub(super) fn notes(
     let mut causes = Vec::new();
 
     for (verb, epoch, order, count) in [
-        ("starts", deal.span().start, "after", found.before_start),
-        ("ends", deal.span().end, "before", found.after_end),
+        ("starts", deal.span().start, "earlier", found.before_start),
+        ("ends", deal.span().end, "later", found.after_end),
     ] {
         if count > 0 {
             let message = format!(
-                "the PPA {id} {verb} at {}, {order} {count} epoch(s) in which {asset} has energy",
+                "the PPA {id} {verb} at {}, so it doesn't cover {count} {order} epoch(s) in which {asset} drew or fed in energy",
                 time(epoch)
             );
             causes.push(Cause::note(Cause::DATES, message));
