@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use gridseal::keys::identity;
 use ledger::Role;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::common::parties::{Parties, Party};
 
