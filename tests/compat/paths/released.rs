@@ -78,18 +78,18 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     protocol::request::asset::UpsertMany, protocol::request::audit::Approve, protocol::request::audit::RequestApproval, protocol::request::audit::SetRule,
     protocol::request::balancing::AddRoster, protocol::request::balancing::AddSettlement, protocol::request::balancing::AddSettlements,
     protocol::request::balancing::Assets, protocol::request::balancing::Correct, protocol::request::balancing::Course, protocol::request::balancing::DecodeSeal,
-    protocol::request::balancing::Epochs, protocol::request::balancing::GetUpstream, protocol::request::balancing::IsSealed,
-    protocol::request::balancing::Journal, protocol::request::balancing::Late, protocol::request::balancing::LatestBalances,
-    protocol::request::balancing::Peers, protocol::request::balancing::SealEpoch, protocol::request::balancing::SealEpochs,
-    protocol::request::balancing::SealedBalance, protocol::request::balancing::SetSettlement, protocol::request::balancing::SetSettlements,
-    protocol::request::balancing::Statements, protocol::request::balancing::UnsealedBalance, protocol::request::cluster::AdoptRules,
-    protocol::request::cluster::Blocks, protocol::request::cluster::CertifiedEpochs, protocol::request::cluster::Nodes, protocol::request::cluster::Unlinked,
-    protocol::request::community::Completeness, protocol::request::community::Proofs, protocol::request::community::Runs, protocol::request::contract::Activate,
-    protocol::request::contract::AddMany, protocol::request::contract::Cancel, protocol::request::contract::Confirm, protocol::request::contract::Propose,
-    protocol::request::contract::Replace, protocol::request::contract::Suspend, protocol::request::demometer::Populate24h, protocol::request::envelope::Submit,
-    protocol::request::market::Admit, protocol::request::market::Book, protocol::request::market::Clearings, protocol::request::market::Close,
-    protocol::request::market::Fills, protocol::request::market::Open, protocol::request::market::Orders, protocol::request::market::SetOrders,
-    protocol::request::market::SetOrdersMany, protocol::request::meritorder::Set, protocol::request::metering::Exchange,
+    protocol::request::balancing::Diagnosis, protocol::request::balancing::Epochs, protocol::request::balancing::GetUpstream,
+    protocol::request::balancing::IsSealed, protocol::request::balancing::Journal, protocol::request::balancing::Late,
+    protocol::request::balancing::LatestBalances, protocol::request::balancing::Peers, protocol::request::balancing::SealEpoch,
+    protocol::request::balancing::SealEpochs, protocol::request::balancing::SealedBalance, protocol::request::balancing::SetSettlement,
+    protocol::request::balancing::SetSettlements, protocol::request::balancing::Statements, protocol::request::balancing::UnsealedBalance,
+    protocol::request::cluster::AdoptRules, protocol::request::cluster::Blocks, protocol::request::cluster::CertifiedEpochs, protocol::request::cluster::Nodes,
+    protocol::request::cluster::Unlinked, protocol::request::community::Completeness, protocol::request::community::Proofs, protocol::request::community::Runs,
+    protocol::request::contract::Activate, protocol::request::contract::AddMany, protocol::request::contract::Cancel, protocol::request::contract::Confirm,
+    protocol::request::contract::Propose, protocol::request::contract::Replace, protocol::request::contract::Suspend, protocol::request::demometer::Populate24h,
+    protocol::request::envelope::Submit, protocol::request::market::Admit, protocol::request::market::Book, protocol::request::market::Clearings,
+    protocol::request::market::Close, protocol::request::market::Fills, protocol::request::market::Open, protocol::request::market::Orders,
+    protocol::request::market::SetOrders, protocol::request::market::SetOrdersMany, protocol::request::meritorder::Set, protocol::request::metering::Exchange,
     protocol::request::metering::LastReading, protocol::request::metering::SetDirection, protocol::request::metering::UpdateReading,
     protocol::request::settlement::Retrieve, protocol::response::Hex, protocol::response::Object, protocol::response::Sum,
     protocol::response::books::audit::Approval, protocol::response::books::audit::ApprovalPayload, protocol::response::books::audit::LogChunk,
@@ -2092,7 +2092,7 @@ reads!(SetRule: asset_id: String, approvals: u32, auditors: Option<Vec<String>>)
 constants!(protocol::request::balancing: METERED_EPOCH: Param, LABEL: Param);
 items!(protocol::request::balancing: AddRoster AddSettlement AddSettlements Assets Balance Bill Correct Course DecodeSeal Epoch Epochs GetUpstream IsSealed
     Journal LABEL Late LatestBalances METERED_EPOCH Peers Proof Seal SealEpoch SealEpochs SealedBalance SetSettlement SetSettlements Statements UnsealedBalance
-    Metered);
+    Metered Diagnosis);
 calls!(AddRoster: new(Vec<String>) -> AddRoster);
 implements!(AddRoster: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(AddRoster: meters: Vec<String>);
@@ -2116,6 +2116,8 @@ implements!(Course: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Course: asset_id: String, before: Option<u64>, limit: Option<usize>);
 implements!(DecodeSeal: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(DecodeSeal: seal: String);
+implements!(Diagnosis: Call, Clone, Debug, Send, Serialize, Sync);
+reads!(Diagnosis: asset_id: String, month: Option<String>, from: Option<String>, to: Option<String>, zone: Option<String>);
 calls!(protocol::request::balancing::Epoch: new(u64) -> protocol::request::balancing::Epoch, limit(protocol::request::balancing::Epoch, usize) ->
     protocol::request::balancing::Epoch);
 implements!(protocol::request::balancing::Epoch: Call, Clone, Debug, Send, Serialize, Sync);
@@ -2363,7 +2365,7 @@ calls!(Sum: exact(Sum) -> Option<i64>);
 implements!(Sum: Clone, Copy, Debug, Default, DeserializeOwned, Display, Eq, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
 reads!(Sum: 0: i128);
 implements!(protocol::response::Text: Clone, Debug, Deref, DeserializeOwned, Display, Eq, Hash, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
-items!(protocol::response::books: asset audit balance bill community contract epoch market metering proof run seal statement write ppa);
+items!(protocol::response::books: asset audit balance bill community contract epoch market metering proof run seal statement write ppa diagnosis);
 items!(protocol::response::books::asset: Asset);
 implements!(protocol::response::books::asset::Asset: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 reads!(protocol::response::books::asset::Asset: metadata: Object, id: String, r#type: Option<String>, balancerule: Rule);
