@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use crate::disk::{Disk, rewrite_dir};
 use crate::fatal::FatalReporter;
@@ -33,11 +33,14 @@ pub(crate) struct WrongDisk {
     pub(crate) pinned: u128,
 }
 
+/// Each peer's disk id.
+type Pins = BTreeMap<u64, u128>;
+
 /// The disk ids of all peers seen so far.
 pub(crate) struct DiskPins {
     disk: Arc<dyn Disk>,
     faults: FatalReporter,
-    known: Mutex<BTreeMap<u64, u128>>,
+    known: Arc<Mutex<Pins>>,
 }
 
 impl DiskPins {
@@ -64,7 +67,7 @@ impl DiskPins {
         Ok(DiskPins {
             disk,
             faults,
-            known: Mutex::new(known),
+            known: Arc::new(Mutex::new(known)),
         })
     }
 
@@ -78,54 +81,53 @@ impl DiskPins {
     /// # Errors
     /// `PermissionDenied` with a [`WrongDisk`] if the peer has a different disk. Any other error is from the local disk and is fatal.
     pub(crate) async fn check(&self, peer: u64, peer_disk: u128) -> io::Result<()> {
-        let mut known = self.known.lock().await;
-        if !known.contains_key(&peer)
-            && let Some(pinned) = self
-                .interrupted_pin(peer)
-                .await
-                .inspect_err(|error| self.faults.disk(error))?
-        {
-            known.insert(peer, pinned);
-        }
-        match known.get(&peer) {
-            Some(pinned) if *pinned == peer_disk => Ok(()),
-            Some(pinned) => Err(io::Error::new(
-                io::ErrorKind::PermissionDenied,
-                WrongDisk {
-                    peer,
-                    disk: peer_disk,
-                    pinned: *pinned,
-                },
-            )),
+        let known = Arc::clone(&self.known).lock_owned().await;
+        let pinned = match known.get(&peer) {
+            Some(pinned) => *pinned,
             None => {
-                let pinned = self.pin(&path(peer, peer_disk)).await;
-                pinned.inspect_err(|error| self.faults.disk(error))?;
-                known.insert(peer, peer_disk);
-                Ok(())
+                let written = self.write_pin(peer, peer_disk).await;
+                let pinned = written.inspect_err(|error| self.faults.disk(error))?;
+                self.sync_pin(known, peer, pinned).await?;
+                pinned
             }
+        };
+
+        if pinned != peer_disk {
+            let wrong = WrongDisk {
+                peer,
+                disk: peer_disk,
+                pinned,
+            };
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, wrong));
         }
+        Ok(())
     }
 
-    /// The disk id in a pin whose write was interrupted by a handshake timeout.
-    async fn interrupted_pin(&self, peer: u64) -> io::Result<Option<u128>> {
+    /// Creates the peer's pin, unless a handshake that timed out has left one, and returns the disk id in it.
+    async fn write_pin(&self, peer: u64, peer_disk: u128) -> io::Result<u128> {
         let names = self.disk.list(DIR).await?;
         let mut pins = names.iter().filter_map(|name| parse(name));
-        let Some((_, peer_disk)) = pins.find(|(pinned, _)| *pinned == peer) else {
-            return Ok(None);
+        if let Some((_, pinned)) = pins.find(|(id, _)| *id == peer) {
+            return Ok(pinned);
+        }
+
+        self.disk.open(&path(peer, peer_disk), true).await?;
+        Ok(peer_disk)
+    }
+
+    /// Makes a new pin durable, and then known.
+    ///
+    /// It finishes even if the handshake times out. Otherwise a disk that is slower than that timeout would sync again for every
+    /// attempt, and hold up the handshakes of all other peers without end. Also, a later sync wouldn't report this one's failure.
+    async fn sync_pin(&self, mut known: OwnedMutexGuard<Pins>, peer: u64, peer_disk: u128) -> io::Result<()> {
+        let disk = Arc::clone(&self.disk);
+        let faults = self.faults.clone();
+        let sync = async move {
+            disk.sync_dir(DIR).await.inspect_err(|error| faults.disk(error))?;
+            known.insert(peer, peer_disk);
+            Ok(())
         };
-        self.sync().await?;
-        Ok(Some(peer_disk))
-    }
 
-    async fn pin(&self, path: &str) -> io::Result<()> {
-        self.disk.open(path, true).await?;
-        self.sync().await
-    }
-
-    /// Syncs the pins. A failure stops the node even if the handshake has timed out meanwhile, because a later sync wouldn't report it.
-    async fn sync(&self) -> io::Result<()> {
-        let (disk, faults) = (Arc::clone(&self.disk), self.faults.clone());
-        let sync = async move { disk.sync_dir(DIR).await.inspect_err(|error| faults.disk(error)) };
         let mut unfinished = FinishOnDrop(None);
         let result = unfinished.0.insert(Box::pin(sync)).await;
         unfinished.0 = None;
@@ -204,8 +206,34 @@ mod tests {
         let (disk, second) = (MemoryDisk::default(), Duration::from_secs(1));
         let pins = open(&disk).await.expect("an empty disk");
         disk.fail_at(disk.operations() + 1, Failure::Error);
-        assert!(pins.sync().now_or_never().is_none(), "it is cancelled midway");
+        let known = Arc::clone(&pins.known).lock_owned().await;
+        let sync = pins.sync_pin(known, 7, 1);
+        assert!(sync.now_or_never().is_none(), "it is cancelled midway");
         timeout(second, pins.faults.any()).await.expect("a fatal error");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_disk_that_is_slower_than_a_handshake_still_admits_new_and_known_peers() {
+        let handshake = Duration::from_millis(250);
+        for sync_ms in [251, 500, 1_000] {
+            let disk = MemoryDisk::default();
+            let pins = open(&disk).await.expect("an empty disk");
+            pins.check(1, 1).await.expect("a first contact");
+            disk.slow(Duration::from_millis(sync_ms));
+
+            let mut attempts = 1;
+            while timeout(handshake, pins.check(7, 7)).await.is_err() {
+                attempts += 1;
+                assert!(attempts <= 5, "syncs of {sync_ms} ms");
+            }
+            assert!(attempts > 1, "the first handshake must time out");
+
+            for peer in [1, 7] {
+                let outcome = timeout(handshake, pins.check(peer, peer.into())).await;
+                outcome.expect("no further sync").expect("the same disk");
+            }
+            pins.check(7, 8).await.expect_err("another disk");
+        }
     }
 
     /// A handshake may time out while a slow disk writes the pin.
