@@ -219,7 +219,7 @@ mod tests {
             let disk = MemoryDisk::default();
             let pins = open(&disk).await.expect("an empty disk");
             pins.check(1, 1).await.expect("a first contact");
-            disk.slow(Duration::from_millis(sync_ms));
+            disk.slow_dirs(Duration::from_millis(sync_ms));
 
             let mut attempts = 1;
             while timeout(handshake, pins.check(7, 7)).await.is_err() {

@@ -52,6 +52,7 @@ struct State {
     held: Option<&'static str>,
     /// The duration of each file sync.
     sync_takes: Duration,
+    dir_sync_takes: Duration,
     /// Files with a bad sector.
     bad: BTreeSet<usize>,
     unlocked_at: Option<u64>,
@@ -73,6 +74,11 @@ impl MemoryDisk {
     /// Sets the duration of every file sync.
     pub(crate) fn slow(&self, sync_takes: Duration) {
         self.0.lock().sync_takes = sync_takes;
+    }
+
+    /// Sets the duration of every directory sync.
+    pub(crate) fn slow_dirs(&self, sync_takes: Duration) {
+        self.0.lock().dir_sync_takes = sync_takes;
     }
 
     /// Makes reads of a file fail.
@@ -301,7 +307,14 @@ impl Disk for MemoryDisk {
             state.sync_names(dir, true);
             Ok(())
         };
-        self.change(dir, sync, move |state| state.sync_names(dir, false))
+        Box::pin(async move {
+            let takes = self.0.lock().dir_sync_takes;
+            if !takes.is_zero() {
+                tokio::time::sleep(takes).await;
+            }
+            self.change(dir, sync, move |state| state.sync_names(dir, false))
+                .await
+        })
     }
 }
 
