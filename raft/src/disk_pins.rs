@@ -13,8 +13,8 @@ use std::io;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use crate::disk::{Disk, rewrite_dir};
 use crate::fatal::FatalReporter;
@@ -33,14 +33,16 @@ pub(crate) struct WrongDisk {
     pub(crate) pinned: u128,
 }
 
-/// Each peer's disk id.
-type Pins = BTreeMap<u64, u128>;
-
 /// The disk ids of all peers seen so far.
+#[derive(Clone)]
 pub(crate) struct DiskPins {
     disk: Arc<dyn Disk>,
     faults: FatalReporter,
-    known: Arc<Mutex<Pins>>,
+    /// Each peer's disk id, once its pin is durable.
+    known: Arc<Mutex<BTreeMap<u64, u128>>>,
+    /// Held while a pin is written or removed. Known peers never wait for it, because a leader whose disk hangs must still open the
+    /// connections with which it hands over.
+    writing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl DiskPins {
@@ -68,12 +70,17 @@ impl DiskPins {
             disk,
             faults,
             known: Arc::new(Mutex::new(known)),
+            writing: Arc::default(),
         })
     }
 
     /// Whether a disk id is pinned for the peer.
-    pub(crate) async fn knows(&self, peer: u64) -> bool {
-        self.known.lock().await.contains_key(&peer)
+    pub(crate) fn knows(&self, peer: u64) -> bool {
+        self.pinned(peer).is_some()
+    }
+
+    fn pinned(&self, peer: u64) -> Option<u128> {
+        self.known.lock().get(&peer).copied()
     }
 
     /// Checks a peer's disk id against the pinned one, or pins it on first contact.
@@ -81,15 +88,9 @@ impl DiskPins {
     /// # Errors
     /// `PermissionDenied` with a [`WrongDisk`] if the peer has a different disk. Any other error is from the local disk and is fatal.
     pub(crate) async fn check(&self, peer: u64, peer_disk: u128) -> io::Result<()> {
-        let known = Arc::clone(&self.known).lock_owned().await;
-        let pinned = match known.get(&peer) {
-            Some(pinned) => *pinned,
-            None => {
-                let written = self.write_pin(peer, peer_disk).await;
-                let pinned = written.inspect_err(|error| self.faults.disk(error))?;
-                self.sync_pin(known, peer, pinned).await?;
-                pinned
-            }
+        let pinned = match self.pinned(peer) {
+            Some(pinned) => pinned,
+            None => self.pin(peer, peer_disk).await?,
         };
 
         if pinned != peer_disk {
@@ -103,42 +104,52 @@ impl DiskPins {
         Ok(())
     }
 
-    /// Creates the peer's pin, unless a handshake that timed out has left one, and returns the disk id in it.
-    async fn write_pin(&self, peer: u64, peer_disk: u128) -> io::Result<u128> {
-        let names = self.disk.list(DIR).await?;
-        let mut pins = names.iter().filter_map(|name| parse(name));
-        if let Some((_, pinned)) = pins.find(|(id, _)| *id == peer) {
+    /// Pins a peer, unless another handshake does so first, and returns the pinned disk id.
+    ///
+    /// Once begun, it finishes even if the handshake times out. Otherwise a disk that is slower than that timeout would sync again for
+    /// every attempt, and never admit the peer. Also, a later sync wouldn't report this one's failure.
+    async fn pin(&self, peer: u64, peer_disk: u128) -> io::Result<u128> {
+        let writing = Arc::clone(&self.writing).lock_owned().await;
+        if let Some(pinned) = self.pinned(peer) {
             return Ok(pinned);
         }
 
-        self.disk.open(&path(peer, peer_disk), true).await?;
-        Ok(peer_disk)
-    }
-
-    /// Makes a new pin durable, and then known.
-    ///
-    /// It finishes even if the handshake times out. Otherwise a disk that is slower than that timeout would sync again for every
-    /// attempt, and hold up the handshakes of all other peers without end. Also, a later sync wouldn't report this one's failure.
-    async fn sync_pin(&self, mut known: OwnedMutexGuard<Pins>, peer: u64, peer_disk: u128) -> io::Result<()> {
-        let disk = Arc::clone(&self.disk);
-        let faults = self.faults.clone();
-        let sync = async move {
-            disk.sync_dir(DIR).await.inspect_err(|error| faults.disk(error))?;
-            known.insert(peer, peer_disk);
-            Ok(())
+        let pins = self.clone();
+        let write = async move {
+            let _writing = writing;
+            let written = pins.write_pin(peer, peer_disk).await;
+            let pinned = written.inspect_err(|error| pins.faults.disk(error))?;
+            pins.known.lock().insert(peer, pinned);
+            Ok(pinned)
         };
 
         let mut unfinished = FinishOnDrop(None);
-        let result = unfinished.0.insert(Box::pin(sync)).await;
+        let result = unfinished.0.insert(Box::pin(write)).await;
         unfinished.0 = None;
         result
     }
 
+    /// Makes the peer's pin durable, and returns the disk id in it. A pin that a failed operation has left behind is kept.
+    async fn write_pin(&self, peer: u64, peer_disk: u128) -> io::Result<u128> {
+        let names = self.disk.list(DIR).await?;
+        let mut pins = names.iter().filter_map(|name| parse(name));
+        let pinned = match pins.find(|(id, _)| *id == peer) {
+            Some((_, pinned)) => pinned,
+            None => {
+                self.disk.open(&path(peer, peer_disk), true).await?;
+                peer_disk
+            }
+        };
+
+        self.disk.sync_dir(DIR).await?;
+        Ok(pinned)
+    }
+
     /// Adds a peer's pin to the manifest, from which it is restored if it gets lost.
     pub(crate) async fn protect(&self, peer: u64) {
-        let known = self.known.lock().await;
-        if let Some(peer_disk) = known.get(&peer)
-            && let Err(error) = manifest::require_file(&*self.disk, &path(peer, *peer_disk), 0).await
+        let _writing = self.writing.lock().await;
+        if let Some(peer_disk) = self.pinned(peer)
+            && let Err(error) = manifest::require_file(&*self.disk, &path(peer, peer_disk), 0).await
         {
             self.faults.disk(&error);
         }
@@ -149,8 +160,9 @@ impl DiskPins {
     /// # Errors
     /// Returns any I/O error from the disk.
     pub(crate) async fn forget(&self, peer: u64) -> io::Result<()> {
-        let mut known = self.known.lock().await;
-        if let Some(peer_disk) = known.remove(&peer) {
+        let _writing = self.writing.lock().await;
+        let removed = self.known.lock().remove(&peer);
+        if let Some(peer_disk) = removed {
             manifest::release_file(&*self.disk, &path(peer, peer_disk), 0).await?;
             self.disk.remove(&path(peer, peer_disk)).await?;
             self.disk.sync_dir(DIR).await?;
@@ -160,7 +172,7 @@ impl DiskPins {
 }
 
 /// Lets an operation finish in a task of its own if its caller is cancelled.
-struct FinishOnDrop(Option<BoxFuture<'static, io::Result<()>>>);
+struct FinishOnDrop(Option<BoxFuture<'static, io::Result<u128>>>);
 
 impl Drop for FinishOnDrop {
     fn drop(&mut self) {
@@ -205,11 +217,13 @@ mod tests {
     async fn a_sync_that_fails_after_its_handshake_has_timed_out_is_fatal() {
         let (disk, second) = (MemoryDisk::default(), Duration::from_secs(1));
         let pins = open(&disk).await.expect("an empty disk");
-        disk.fail_at(disk.operations() + 1, Failure::Error);
-        let known = Arc::clone(&pins.known).lock_owned().await;
-        let sync = pins.sync_pin(known, 7, 1);
-        assert!(sync.now_or_never().is_none(), "it is cancelled midway");
+        disk.slow_dirs(second);
+        // The first operation creates the pin, and the second syncs it.
+        disk.fail_at(disk.operations() + 2, Failure::Error);
+        let outcome = timeout(second / 2, pins.check(7, 1)).await;
+        outcome.expect_err("it is cancelled midway");
         timeout(second, pins.faults.any()).await.expect("a fatal error");
+        assert!(!pins.knows(7));
     }
 
     #[tokio::test(start_paused = true)]
@@ -236,24 +250,59 @@ mod tests {
         }
     }
 
-    /// A handshake may time out while a slow disk writes the pin.
+    #[tokio::test(start_paused = true)]
+    async fn a_known_peer_never_waits_for_a_hung_disk() {
+        for operation in ["check", "protect", "forget"] {
+            let disk = MemoryDisk::default();
+            let pins = open(&disk).await.expect("an empty disk");
+            for peer in [1, 2] {
+                pins.check(peer, peer.into()).await.expect("a first contact");
+            }
+
+            disk.slow_dirs(Duration::from_secs(3_600));
+            let mut hung = match operation {
+                "check" => pins.check(7, 7).map(drop).boxed(),
+                "protect" => pins.protect(2).boxed(),
+                _ => pins.forget(2).map(drop).boxed(),
+            };
+            let outcome = timeout(Duration::from_secs(1), &mut hung).await;
+            outcome.expect_err(operation);
+
+            let admits = |peer_disk| pins.check(1, peer_disk).now_or_never().map(|done| done.is_ok());
+            assert_eq!([1, 9].map(admits), [Some(true), Some(false)], "{operation}");
+            assert!(!pins.knows(7), "its pin isn't durable");
+        }
+    }
+
+    /// Cancels a first contact of peer 7 with disk 1, as a handshake's timeout does.
+    fn cancel_check(pins: &DiskPins, polls: usize) {
+        let mut checking = Box::pin(pins.check(7, 1));
+        let mut context = Context::from_waker(Waker::noop());
+        for _ in 0..polls {
+            if checking.as_mut().poll(&mut context).is_ready() {
+                return;
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn a_removed_peer_leaves_no_pin_of_a_cancelled_check() {
+        for polls in 0..20 {
+            let disk = MemoryDisk::default();
+            let pins = open(&disk).await.expect("an empty disk");
+            cancel_check(&pins, polls);
+            pins.forget(7).await.expect("no error");
+            pins.check(7, 2).await.expect("the id is free again");
+        }
+    }
+
     #[tokio::test]
     async fn a_cancelled_check_never_pins_a_peer_to_two_disks() {
         for polls in 0..20 {
             let disk = MemoryDisk::default();
             let pins = open(&disk).await.expect("an empty disk");
-            let mut checking = Box::pin(pins.check(7, 1));
-            for _ in 0..polls {
-                if checking
-                    .as_mut()
-                    .poll(&mut Context::from_waker(Waker::noop()))
-                    .is_ready()
-                {
-                    break;
-                }
-            }
-            drop(checking);
-            let known = !disk.paths().is_empty();
+            cancel_check(&pins, polls);
+            let known = polls > 0;
             let other = pins.check(7, 2).await;
             assert_eq!(other.is_err(), known, "after {polls} steps: {other:?}");
             for keep in [Keep::Nothing, Keep::Everything] {

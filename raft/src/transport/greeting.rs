@@ -36,7 +36,7 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
         for (peer, addr) in &members {
             // The handshake alone pins the peer's disk, so no request is sent.
             if !met.contains(peer)
-                && (context.pins.knows(*peer).await || greet(&context, *peer, &addr.0).await.is_ok())
+                && (context.pins.knows(*peer) || greet(&context, *peer, &addr.0).await.is_ok())
             {
                 context.pins.protect(*peer).await;
                 met.insert(*peer);
