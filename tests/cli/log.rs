@@ -11,7 +11,7 @@ use crate::common::{Cluster, Plan, eventually, program};
 
 const PERIOD: &str = "--from 2020-01-01 --to 2020-01-01T00:15";
 
-fn start_keeping_log(plan: Plan) -> Cluster {
+pub(super) fn start_keeping_log(plan: Plan) -> Cluster {
     let mut cluster = plan.prepare();
     fs::remove_dir_all(cluster.data()).expect("the genesis without a log");
     assert_says(
@@ -55,7 +55,7 @@ fn trade(cluster: &Cluster) {
 }
 
 #[track_caller]
-fn log(cluster: &Cluster, options: &[&str]) -> String {
+pub(super) fn log(cluster: &Cluster, options: &[&str]) -> String {
     let (code, out, error) = cluster.cli(&[&["log", "--data", &cluster.data()], options].concat());
     assert_eq!(code, 0, "{out}{error}");
     out

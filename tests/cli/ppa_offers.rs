@@ -1,14 +1,15 @@
 //! `gridseal ppa` between parties with their own keys: requests that wait, and what others see of them.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::invoices::run;
+use super::log::{log, start_keeping_log};
 use super::ppa::{book, printed, says};
 use crate::common::{Cluster, Plan};
 
 /// A weir sells to a mill and then to a forge, under PPAs that are named after the buyers.
 fn trading() -> Cluster {
-    let cluster = Plan::nodes(1).start();
+    let cluster = start_keeping_log(Plan::nodes(1));
     for party in ["weir", "mill", "forge"] {
         let (_, key, _) = run(&cluster, &format!("keys new {party}.key"));
         cluster.ok(
@@ -132,6 +133,29 @@ fn a_deferred_order_is_reported_alike_when_it_is_repeated() {
 }
 
 #[test]
+fn the_log_links_an_approval_to_the_request_that_still_stands() {
+    let cluster = &trading();
+    let order = |first| {
+        let line = format!("ppa order weir/site {first} --force");
+        weir(cluster, &line, 0, "Without approval it applies from")
+    };
+    let superseded = approval(&order("forge"), "mill");
+    order("mill");
+    assert_eq!(approval(&order("forge"), "mill"), superseded);
+    says(cluster, &superseded, 0, "It is signed");
+
+    let out = log(cluster, &["--json", "-n", "999"]);
+    let lines = out.lines().map(|line| line.parse::<Value>().expect("JSON"));
+    let lines = Vec::from_iter(lines.filter(|line| line["status"] != "repeated"));
+    let [.., request, approval] = &lines[..] else {
+        panic!("{out}");
+    };
+    assert_eq!(request["status"], "deferred", "{out}");
+    assert_eq!(request["requested_in"], Value::Null, "{out}");
+    assert_eq!(approval["requested_in"], request["index"], "{out}");
+}
+
+#[test]
 fn the_approver_learns_of_an_inherited_limit() {
     let cluster = &trading();
     let terms = json!({"contractId": "capped", "assetId": "weir/shed", "partnerId": "mill/shed", "direction": "to",
@@ -149,6 +173,11 @@ fn the_approver_learns_of_an_inherited_limit() {
         "ppa list --key mill.key",
         0,
         "(its load_max allows only 20 kWh) waits",
+    );
+    let out = log(cluster, &["--ppa", "capped"]);
+    assert!(
+        out.contains("to 30 kWh (its load_max allows only 20 kWh)"),
+        "{out}"
     );
 }
 

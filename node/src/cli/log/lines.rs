@@ -104,6 +104,13 @@ impl<'a> Narrator<'a> {
                 };
                 lines.extend(self.action(envelope.signer, &effects, &wording));
             }
+
+            // Other actions can supersede a request. If it is then made again, it is a new one.
+            if !envelopes.iter().all(|envelope| envelope.action.books_values()) {
+                let access = step.ledger.access();
+                self.requests
+                    .retain(|digest, _| access.pending(digest, applied.now).is_some());
+            }
         }
         lines
     }
@@ -114,16 +121,6 @@ impl<'a> Narrator<'a> {
             Action::Cosign { action } | Action::Withdraw { action } => *action,
             _ => effects.result.action,
         };
-        let pending = effects.ledger.access().pending(&digest, now);
-
-        // A request is never prolonged, so a later expiry means that it was superseded and has been made again.
-        if let Some(pending) = pending
-            && let Some(known) = self.requests.get(&digest)
-            && known.expires < pending.expires()
-        {
-            self.requests.remove(&digest);
-        }
-
         let request = self
             .requests
             .get(&digest)
@@ -131,7 +128,7 @@ impl<'a> Narrator<'a> {
             .filter(|request| now <= request.expires);
         let matches = request.is_some_and(|request| request.matches) || self.filter.matches(effects);
 
-        if let Some(pending) = pending {
+        if let Some(pending) = effects.ledger.access().pending(&digest, now) {
             self.requests.retain(|_, request| now <= request.expires);
             self.requests.entry(digest).or_insert(Request {
                 index,
