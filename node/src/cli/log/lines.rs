@@ -105,7 +105,8 @@ impl<'a> Narrator<'a> {
                 lines.extend(self.action(envelope.signer, &effects, &wording));
             }
 
-            // Other actions can supersede a request. If it is then made again, it is a new one.
+            // A request that another action has superseded is a new one if it is made again.
+            // Meter values supersede nothing and make up most of the log, so they skip this check.
             if !envelopes.iter().all(|envelope| envelope.action.books_values()) {
                 let access = step.ledger.access();
                 self.requests
