@@ -49,6 +49,12 @@ impl FatalReporter {
         let _ = self.0.subscribe().wait_for(Option::is_some).await;
     }
 
+    /// Waits for a fault, and returns it.
+    pub(crate) async fn first(&self) -> Option<FatalError> {
+        self.any().await;
+        self.0.borrow().clone()
+    }
+
     pub(crate) fn watch(&self) -> watch::Receiver<Option<FatalError>> {
         self.0.subscribe()
     }

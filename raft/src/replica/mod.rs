@@ -41,6 +41,7 @@ use openraft::errors::{ClientWriteError, Fatal, ForwardReason, InitializeError, 
 use openraft::raft::WriteOption;
 use tokio::sync::{MutexGuard, mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};
+use tokio_util::task::AbortOnDropHandle;
 
 use self::barrier::Barrier;
 use self::check_quorum::CheckQuorum;
@@ -143,6 +144,28 @@ impl Replica {
 
     /// [`Replica::start`], with options.
     pub fn start_with(
+        options: StartOptions,
+        config: Config,
+        disk: Arc<dyn Disk>,
+        network: Arc<dyn Network>,
+        machine: Box<dyn StateMachine>,
+        service: Arc<dyn Service>,
+    ) -> BoxFuture<'static, Result<Replica, StartError>> {
+        let faults = FatalReporter::new();
+        let opening = Self::open(faults.clone(), options, config, disk, network, machine, service);
+
+        // Background tasks already use the disk during the start, and their failure ends it too.
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                Some(fault) = faults.first() => Err(fault.into()),
+                opened = opening => opened,
+            }
+        })
+    }
+
+    fn open(
+        faults: FatalReporter,
         StartOptions { quarantine, tls }: StartOptions,
         config: Config,
         disk: Arc<dyn Disk>,
@@ -157,7 +180,6 @@ impl Replica {
                 _ => FatalError::disk(&error).into(),
             })?;
 
-            let faults = FatalReporter::new();
             let seeds = SeededSpawner::new(config.seed, faults.clone());
             let (cluster, node) = (config.cluster_id, config.node_id);
             let new_disk = (u128::from(seeds.draw()) << 64) | u128::from(seeds.draw());
@@ -260,8 +282,8 @@ impl Replica {
             // Starting openraft replays the log. Do that in a spawned task: large batches use `block_in_place`, which isn't allowed if
             // the caller runs on a `LocalSet`.
             let scoped = seeds.clone();
-            let started = tokio::spawn(async move { scoped.scope(starting).await }).await;
-            let raft = match started {
+            let replay = tokio::spawn(async move { scoped.scope(starting).await });
+            let raft = match AbortOnDropHandle::new(replay).await {
                 Ok(Ok(raft)) => raft,
                 Ok(Err(RaftError::APIError(invalid))) => return Err(StartError::Config(invalid.to_string())),
                 Ok(Err(RaftError::Fatal(fatal))) => return Err(fault_of(&fatal).into()),

@@ -408,6 +408,22 @@ async fn a_disk_error_at_any_operation_fails_the_log_permanently() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_failed_sync_of_the_spare_segment_is_reported_at_once_and_no_vote_follows() {
+    let disk = MemoryDisk::default();
+    let poisoned = Arc::new(AtomicUsize::new(0));
+    let log = open_with(&disk, Arc::clone(&poisoned))
+        .await
+        .expect("an empty disk");
+
+    // The spare segment is opened, allocated and synced. Virtual time passes once all tasks are idle.
+    disk.fail_at(disk.operations() + 3, Failure::Error);
+    tokio::time::sleep(Duration::from_millis(1)).await;
+
+    assert_eq!(poisoned.load(Ordering::SeqCst), 1);
+    assert!(Run::new(log, Content::default()).vote().await.is_err());
+}
+
 /// The next segment is prepared long before it is needed, and space may be free by then. A failed sync, however, is fatal.
 #[tokio::test(start_paused = true)]
 async fn a_failed_preallocation_is_retried_when_the_segment_is_needed() {

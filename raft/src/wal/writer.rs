@@ -60,6 +60,27 @@ pub(crate) type OnWritten = Box<dyn Fn(Vec<(LogId, FrameLocation)>) + Send>;
 /// The callback for a disk failure.
 pub(crate) type OnPoison = Box<dyn Fn(&io::Error) + Send>;
 
+/// Reports the first disk failure of the writer or of the task that prepares its spare segment.
+#[derive(Clone)]
+struct Poison(Arc<Mutex<Option<OnPoison>>>);
+
+impl Poison {
+    fn report(&self, error: &io::Error) {
+        let callback = self.0.lock().take();
+        if let Some(callback) = callback {
+            callback(error);
+        }
+    }
+
+    /// Fails if a failure has been reported.
+    fn check(&self) -> io::Result<()> {
+        match self.0.lock().is_some() {
+            true => Ok(()),
+            false => Err(io::Error::other("an earlier sync of the log has failed")),
+        }
+    }
+}
+
 /// The writing end of the log.
 pub(crate) struct Writer {
     disk: Arc<dyn Disk>,
@@ -84,7 +105,7 @@ pub(crate) struct Writer {
     next_seq: u64,
     spare: Option<JoinHandle<Result<Spare, Unprepared>>>,
     on_written: OnWritten,
-    on_poison: OnPoison,
+    poison: Poison,
 }
 
 /// A file of zeros, ready to become a segment.
@@ -187,7 +208,7 @@ impl Writer {
             next_seq: recovered.next_seq,
             spare: None,
             on_written,
-            on_poison,
+            poison: Poison(Arc::new(Mutex::new(Some(on_poison)))),
         };
         writer.rotate().await?;
         let (tx, rx) = mpsc::unbounded_channel();
@@ -224,7 +245,7 @@ impl Writer {
             };
             if self.end.is_due() || close.is_some() || result.is_err() {
                 let recorded = self.end.write().await;
-                result = result.and_then(|()| recorded.inspect_err(|error| (self.on_poison)(error)));
+                result = result.and_then(|()| recorded.inspect_err(|error| self.poison.report(error)));
             }
             if let Err(error) = result {
                 self.drop_spare().await;
@@ -274,7 +295,7 @@ impl Writer {
             .await
             .map(|written| (self.on_written)(written));
         if let Err(error) = &result {
-            (self.on_poison)(error);
+            self.poison.report(error);
         }
         let mut purged = false;
         for op in ops {
@@ -283,12 +304,16 @@ impl Writer {
         }
         result?;
         if purged {
-            self.unlink().await.inspect_err(|error| (self.on_poison)(error))?;
+            self.unlink()
+                .await
+                .inspect_err(|error| self.poison.report(error))?;
         }
         Ok(())
     }
 
     async fn write_records(&mut self, ops: &[Op]) -> io::Result<Vec<(LogId, FrameLocation)>> {
+        self.poison.check()?;
+
         let bytes = ops.iter().map(op_bytes).sum::<usize>() + 128;
         let used = self.offset > segment::UNUSED_BYTES;
         if used && self.offset + bytes as u64 > self.segment_bytes {
@@ -423,12 +448,22 @@ impl Writer {
         self.record_extent(0).await?;
         self.note_end();
         self.end.write().await?;
-        self.spare = Some(tokio::spawn(prepare(
-            Arc::clone(&self.disk),
-            id + 1,
-            self.segment_bytes,
-        )));
+        self.prepare_spare();
         Ok(())
+    }
+
+    /// Prepares the next segment in the background. A failed sync is reported at once, since the next rotation may be weeks away.
+    fn prepare_spare(&mut self) {
+        let preparing = prepare(Arc::clone(&self.disk), self.next_segment, self.segment_bytes);
+        let poison = self.poison.clone();
+
+        self.spare = Some(tokio::spawn(async move {
+            let prepared = preparing.await;
+            if let Err(Unprepared::Unsynced(error)) = &prepared {
+                poison.report(error);
+            }
+            prepared
+        }));
     }
 
     /// Removes the segments fully covered by a synced purge, oldest first. Each removal is durable before the next, because a crash

@@ -131,9 +131,18 @@ pub fn start_encrypted(
         let running = replication::start(&setup, &state, machine, feed, actors).await?;
         let replica = running.replica.clone();
         replication::monitor_tls(&setup, &state);
-        replication::record_disk(&setup, &state, &replica).await;
 
-        let node = services::start(&setup, &state, running).await;
+        let serving = async {
+            replication::record_disk(&setup, &state, &replica).await;
+            services::start(&setup, &state, running).await
+        };
+        // On a slow disk, the remaining steps would keep a node alive long after its replica has failed.
+        let node = tokio::select! {
+            biased;
+            node = serving => node,
+            Some(fault) = fault_of(&replica) => Err(raft::StartError::from(fault).into()),
+        };
+
         if node.is_ok() {
             checked_epochs::keep(&setup, &state, replica.clone());
             replication::join_cluster(setup, state, replica);
@@ -144,6 +153,11 @@ pub fn start_encrypted(
         }
         node
     })
+}
+
+/// Waits until the replica fails; `None` if it is gone without a fault.
+async fn fault_of(replica: &raft::Replica) -> Option<raft::FatalError> {
+    replica.fault().wait_for(Option::is_some).await.ok()?.clone()
 }
 
 impl Node {
@@ -160,12 +174,11 @@ impl Node {
     /// Waits until the node fails, and returns the reason: its disk failed or was lost, its log is another cluster's, or its
     /// generation was superseded.
     pub async fn stopped(&self) -> String {
-        let mut fault = self.gateway.replica().fault();
         let mut foreign = self.foreign.clone();
         let fault = async {
-            match fault.wait_for(Option::is_some).await {
-                Ok(fault) => fault.as_ref().map(ToString::to_string).unwrap_or_default(),
-                Err(_) => "the replica has stopped".to_owned(),
+            match fault_of(self.gateway.replica()).await {
+                Some(fault) => fault.to_string(),
+                None => "the replica has stopped".to_owned(),
             }
         };
         let foreign = async {
