@@ -1,5 +1,8 @@
 //! A shrunk failure is a regression test, which can be moved together with its program.
 
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
+
 use crate::folder::{Folder, assert_contains};
 
 #[test]
@@ -40,4 +43,29 @@ fn shrinking_a_shrunk_file_keeps_it_and_the_files_beside_it() {
     for (name, text) in files {
         assert_eq!(folder.read(name), text);
     }
+}
+
+#[test]
+fn a_search_that_is_killed_leaves_the_smallest_case_so_far() {
+    let scenario =
+        "title = 't'\nnodes = 1\nclients = 1\nduration = '8s'\nexpect = ['at least 99 of a leader elected']";
+    let folder = Folder::with(&[("s.toml", scenario)]);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_sim"));
+    command.args(["shrink", "s.toml", "--out", "small.toml"]);
+    command
+        .current_dir(folder.path(""))
+        .env("TMPDIR", folder.path(""));
+    let mut search = command
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("the simulator runs");
+
+    let mut progress = BufReader::new(search.stderr.take().expect("a pipe")).lines();
+    let has_shortened = progress.any(|line| line.expect("text").ends_with("2000 ms"));
+    search.kill().expect("a signal");
+    search.wait().expect("its end");
+
+    assert!(has_shortened);
+    assert!(!folder.read("small.toml").contains("duration = \"8s\""));
+    assert_contains(&folder.run("scenario small.toml", 1), &["at least 99"]);
 }

@@ -1,6 +1,6 @@
 //! Checks output files before a run, and names them in errors.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io;
 use std::path::Path;
 
@@ -13,6 +13,23 @@ pub fn can_write(path: Option<&Path>) -> io::Result<()> {
         result = std::fs::remove_file(path);
     }
     result.map_err(|e| write_error(path, &e))
+}
+
+/// Writes a file so that an interruption leaves either its old or its new content.
+pub(crate) fn replace(path: &Path, text: &str) -> io::Result<()> {
+    let write = || {
+        // Renaming would replace a link or a device instead of writing to it.
+        let Some(old) = path.symlink_metadata().ok().filter(Metadata::is_file) else {
+            return std::fs::write(path, text);
+        };
+
+        let draft = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+        std::fs::write(&draft, text)?;
+        draft.as_file().set_permissions(old.permissions())?;
+        draft.persist(path)?;
+        Ok(())
+    };
+    write().map_err(|e| write_error(path, &e))
 }
 
 /// Adds the file's path to a write error.

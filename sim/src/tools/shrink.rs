@@ -126,44 +126,59 @@ impl ShrinkArgs {
         };
         eprintln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
-        let first = first.outcome;
         let original = std::mem::replace(&mut case.expect, vec![goal.expectation()]);
         let needs_faults = goal.needs_faults(&case, &draft, budget)?;
         // A candidate that takes much longer than the original has hung, which is a different failure.
-        let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
+        let limit = Duration::from_secs_f64(first.outcome.wall_s * 3.0 + 20.0);
+
+        // Saves a case, whose run had this outcome, as a regression test.
+        let save = |case: &RunSpec, run: &CaseOutcome| {
+            let test = goal.regression_test(case, &original, run);
+            output::replace(&out, &test.to_toml_for(&out)).map(|()| test)
+        };
+        let mut saved = save(&case, &first)?;
+        eprintln!("each smaller case is saved to {}", out.display());
+
         let mut error = None;
-        let (mut tried, mut stopped_early) = (0, false);
+        let mut tried = 0;
+        let mut stopped_early = false;
+        let mut try_candidate = |candidate: &RunSpec| -> io::Result<Option<u64>> {
+            let run = run_candidate(candidate, &draft, limit)?;
+            let at_ms = goal.failed_at(candidate, &run);
+            if at_ms.is_none() || (needs_faults && !goal.needs_faults(candidate, &draft, limit)?) {
+                return Ok(None);
+            }
+
+            saved = save(candidate, &run)?;
+            Ok(at_ms)
+        };
         let mut fails = |candidate: &RunSpec| {
             if began.elapsed() >= budget || tried >= self.tries || error.is_some() {
                 stopped_early = true;
                 return None;
             }
-            tried += 1;
-            match goal.reproduce(candidate, needs_faults, &draft, limit) {
-                Ok(at_ms) => at_ms,
-                Err(e) => {
-                    error = Some(e);
-                    None
-                }
-            }
-        };
-        let operations = first.counts.get("operations").copied().unwrap_or(0);
-        let mut minimized = minimize_case(case, at_ms, operations, &mut fails);
-        let expect = error.map_or_else(|| goal.regression_test(&minimized, &original, &draft, limit), Err);
-        minimized.expect = expect?;
-        eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
 
+            tried += 1;
+            try_candidate(candidate).unwrap_or_else(|e| {
+                error = Some(e);
+                None
+            })
+        };
+
+        let operations = first.outcome.counts.get("operations").copied().unwrap_or(0);
+        minimize_case(case, at_ms, operations, &mut fails);
+        if let Some(error) = error {
+            return Err(error);
+        }
+
+        eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
         if stopped_early {
             eprintln!(
                 "stopped by --budget-s or --tries; shrink {} to continue",
                 out.display()
             );
         }
-        if minimized.about.is_empty() {
-            minimized.about = format!("Shrunk from {}, to {goal}.", minimized.title);
-        }
-        std::fs::write(&out, minimized.to_toml_for(&out))?;
-        Ok(Some((minimized, out)))
+        Ok(Some((saved, out)))
     }
 }
 
@@ -235,28 +250,28 @@ impl Goal {
         }
     }
 
-    /// The expectations with which the shrunk case fails now, and passes once the bug is mended. They never include the violation that
-    /// was preserved. Other violations that the `original` expected stay expected, if they still occur.
-    fn regression_test(
-        &self,
-        shrunk: &RunSpec,
-        original: &[Expect],
-        draft: &Path,
-        limit: Duration,
-    ) -> io::Result<Vec<Expect>> {
+    /// Gives the shrunk case expectations with which it fails now, and passes once the bug is mended. They never include the violation that
+    /// was preserved. Other violations that the `original` expected stay expected, if they still occur in its `run`.
+    fn regression_test(&self, shrunk: &RunSpec, original: &[Expect], run: &CaseOutcome) -> RunSpec {
         let own = self.expectation();
+        let occurs = |checker: &str| {
+            run.outcome
+                .violations
+                .iter()
+                .any(|found| found.checker == checker)
+        };
         let mut expect = original.to_vec();
-        expect.retain(|other| other.broken().is_some() && *other != own);
-        if !expect.is_empty() {
-            let violations = run_candidate(shrunk, draft, limit)?.outcome.violations;
-            expect.retain(|other| {
-                violations
-                    .iter()
-                    .any(|found| other.broken() == Some(found.checker.as_str()))
-            });
-        }
+        expect.retain(|other| *other != own && other.broken().is_some_and(occurs));
         expect.extend(own.broken().is_none().then_some(own));
-        Ok(expect)
+
+        let mut test = RunSpec {
+            expect,
+            ..shrunk.clone()
+        };
+        if test.about.is_empty() {
+            test.about = format!("Shrunk from {}, to {self}.", test.title);
+        }
+        test
     }
 
     /// Returns the time at which the run showed this failure, if it did.
@@ -296,19 +311,6 @@ impl Goal {
         fault_free.expect.retain(|expect| expect.broken().is_none());
         let run = run_candidate(&fault_free, draft, limit)?;
         Ok(run.unmet.is_empty() && run.outcome.violations.is_empty())
-    }
-
-    /// Runs a candidate and returns the time at which it showed this failure, if it did.
-    fn reproduce(
-        &self,
-        case: &RunSpec,
-        needs_faults: bool,
-        draft: &Path,
-        limit: Duration,
-    ) -> io::Result<Option<u64>> {
-        let at_ms = self.failed_at(case, &run_candidate(case, draft, limit)?);
-        let trivial = at_ms.is_some() && needs_faults && !self.needs_faults(case, draft, limit)?;
-        Ok(at_ms.filter(|_| !trivial))
     }
 }
 
