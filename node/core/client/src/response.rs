@@ -85,6 +85,17 @@ impl ApiResponse {
         self.body["error"]["code"].as_str().unwrap_or_default()
     }
 
+    /// Says which node refused, with its code and its message.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn explanation(&self) -> String {
+        let refusal = format!("{} answered {} {}", self.node, self.status, self.code());
+        match self.message() {
+            "" => refusal,
+            message => format!("{refusal}: {message}"),
+        }
+    }
+
     /// Describes the missing signatures if the write is pending; `None` otherwise.
     #[must_use]
     pub fn pending(&self) -> Option<String> {

@@ -1,6 +1,7 @@
 //! Failover and retries, and what a call may conclude from its attempts.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -65,7 +66,11 @@ impl Client {
         let mut nodes =
             Vec::from_iter((0..self.len()).map(|step| ((first + step) % self.len(), Duration::ZERO)));
         nodes.sort_by_cached_key(|(node, _)| self.nodes[*node].avoided_since());
-        let (mut give_ups, mut elapsed) = (0, Duration::ZERO);
+        let mut give_ups = 0;
+        let mut elapsed = Duration::ZERO;
+        // The nodes whose last attempt got a response, with that response. It says more than another node's silence.
+        let mut explanations = BTreeMap::new();
+
         loop {
             for (node, not_before) in &mut nodes {
                 while *not_before <= elapsed {
@@ -78,6 +83,7 @@ impl Client {
                         }
                     };
                     elapsed = environment::instant() - started;
+                    let has_responded = result.is_ok();
                     let next = match result {
                         Ok(reply) => self.judge(*node, request, reply, state, elapsed)?,
                         Err(why) => Next::FailOver {
@@ -93,7 +99,13 @@ impl Client {
                         }
                         Next::FailOver { why, wait } => {
                             self.report_if_long(elapsed + wait, &format!("{}: {why}", request.action));
+                            explanations.remove(node);
+                            if has_responded {
+                                explanations.insert(*node, why.clone());
+                            }
+
                             if elapsed >= self.patience {
+                                let why = explanations.into_values().next().unwrap_or(why);
                                 return Err(Error::NoAnswer(format!("{}: no answer: {why}", request.action)));
                             }
                             *not_before = (elapsed + wait).min(self.patience);
@@ -126,11 +138,9 @@ impl Client {
             return Ok(Next::Return(response));
         }
         let answer = ApiResponse::of(response.clone(), self.address(node));
-        let (is_from_node, is_in_doubt) = (answer.now.is_some(), state.may_have_taken_effect());
-        let mut why = format!("{} answered {} {}", answer.node, answer.status, answer.code());
-        if answer.code() == "redirect" {
-            why = format!("{why}: {}", answer.message());
-        }
+        let is_from_node = answer.now.is_some();
+        let is_in_doubt = state.may_have_taken_effect();
+        let why = answer.explanation();
         let is_busy = matches!(answer.status, 429 | 503);
         let wait = if is_busy { retry_after } else { Duration::ZERO };
 
@@ -148,9 +158,8 @@ impl Client {
         }
         if is_in_doubt && precedes_deduplication(&answer) {
             return Err(Error::NoAnswer(format!(
-                "{}: {why}: {}; an earlier attempt got no answer",
-                request.action,
-                answer.message()
+                "{}: {why}; an earlier attempt got no answer",
+                request.action
             )));
         }
         Ok(Next::Return(response))

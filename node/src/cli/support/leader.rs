@@ -38,12 +38,7 @@ impl View {
     fn of(position: usize, response: Result<ApiResponse, String>) -> Result<View, Error> {
         let response = response.map_err(Error::NoAnswer)?;
         if matches!(response.status, 429 | 503) {
-            return Err(Error::NoAnswer(format!(
-                "{} answered {} {}",
-                response.node,
-                response.status,
-                response.code()
-            )));
+            return Err(Error::NoAnswer(response.explanation()));
         }
         let no_time = || Error::NoAnswer(format!("{} didn't report the ledger's time", response.node));
         let now = response.now.ok_or_else(no_time);

@@ -211,3 +211,17 @@ async fn a_login_page_opens_no_stream() {
     let stream = StreamClient::connect(&serving(page("200 OK")).await.0).await;
     assert!(stream.is_err_and(|error| error.to_string().contains("200 OK")));
 }
+
+#[tokio::test]
+async fn a_call_that_gives_up_has_a_nodes_explanation_although_another_node_is_silent() {
+    for first in [0, 1] {
+        let (refusing, _) = serving(refusal(503, "member_version_unknown")).await;
+        let (silent, _) = serving(DROP).await;
+        let client = Client::new([refusing, silent], Duration::from_secs(2));
+
+        assert_unknown(
+            client.call(first, &write()).await,
+            "503 member_version_unknown: no",
+        );
+    }
+}
