@@ -461,12 +461,23 @@ pub struct Registry {
     pub(crate) rules: u32,
     /// Whether the log has a replacement of a contract, which the members' builds then support.
     pub(crate) has_replacements: bool,
+    /// Whether the log has a grant, an endorsement, a proposal or a sealing policy, which the members' builds then support.
+    pub(crate) has_access_entries: bool,
+    /// The newest rules that each node has announced.
+    pub(crate) announced_rules: BTreeMap<NodeId, u32>,
     /// The keys of which a node needs one to seal automatically; `None` before the genesis, and if a sealing policy lets it use its own.
     pub(crate) sealing_keys: Option<BTreeSet<PublicKey>>,
 }
 
 impl Registry {
     pub(crate) fn of(ledger: &Ledger) -> Registry {
+        let access = ledger.access();
+        let has_access_entries = !access.grants().is_empty()
+            || access.endorsement_count() > 0
+            || access.agreements().next().is_some()
+            || access.policy().is_some();
+        let nodes = ledger.node_keys().keys();
+
         Registry {
             keys: ledger.node_keys().clone(),
             revoked: ledger.revoked_keys().clone(),
@@ -474,6 +485,8 @@ impl Registry {
             removed: ledger.members().removed.clone(),
             rules: ledger.rules(),
             has_replacements: ledger.has_replacements(),
+            has_access_entries,
+            announced_rules: nodes.map(|node| (*node, ledger.known_rules(*node))).collect(),
             sealing_keys: (ledger.genesis().is_some() && ledger.access().policy().is_none())
                 .then(|| ledger.access().gateways().clone()),
         }

@@ -11,8 +11,6 @@ use crate::gateway::Gateway;
 
 /// The interval between checks. A block must be seen twice, which gives the signatures in flight time to arrive.
 const EVERY: Duration = Duration::from_millis(500);
-/// Every build that supports these rules reads the entry.
-const RULES: u32 = 5;
 
 /// Why an empty block must wait.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -62,10 +60,7 @@ async fn verdict(gateway: &Gateway, seen: &mut Option<u64>) -> Option<Result<(),
     }
     let ledger = gateway.read_ledger().await;
     *seen = Some(ledger.head().filter(|_| ledger.needs_empty_block())?.header.index);
-    let status = gateway.replica().status();
-    let others = status.addrs.keys().filter(|node| **node != status.id);
-    let versions = others.map(|node| (*node, gateway.prober().entry_version(*node)));
-    (*seen == before).then(|| check_voters(&ledger).and_then(|()| check_builds(&ledger, versions)))
+    (*seen == before).then(|| check_voters(&ledger).and_then(|()| check_builds(gateway)))
 }
 
 fn check_voters(ledger: &Ledger) -> Result<(), Obstacle> {
@@ -82,41 +77,10 @@ fn check_voters(ledger: &Ledger) -> Result<(), Obstacle> {
     }
 }
 
-/// Checks the entry version that each member reported. For a member that hasn't responded, the log must show that it is new enough.
-fn check_builds(
-    ledger: &Ledger,
-    versions: impl Iterator<Item = (NodeId, Option<u8>)>,
-) -> Result<(), Obstacle> {
-    let may_be_older = |(node, version): &(NodeId, Option<u8>)| match version {
-        Some(version) => *version < EMPTY_BLOCK_VERSION,
-        None => ledger.known_rules(*node).max(ledger.rules()) < RULES,
-    };
-    let older: Vec<NodeId> = versions.filter(may_be_older).map(|(node, _)| node).collect();
+fn check_builds(gateway: &Gateway) -> Result<(), Obstacle> {
+    let older = gateway.prober().blockers(EMPTY_BLOCK_VERSION);
     match older.is_empty() {
         true => Ok(()),
         false => Err(Obstacle::Unreadable(older)),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ledger::Action;
-    use loggen::cluster::{Cluster, node_key};
-
-    use super::*;
-
-    #[test]
-    fn every_member_must_be_known_to_read_the_entry() {
-        let mut cluster = Cluster::with_rules(4);
-        let check = |cluster: &Cluster, version| {
-            check_builds(&cluster.ledger, [(2, Some(7)), (3, version)].into_iter())
-        };
-        let unreadable = Err(Obstacle::Unreadable(vec![3]));
-        assert_eq!(check(&cluster, Some(7)), Ok(()));
-        assert_eq!(check(&cluster, None), unreadable);
-        let announcement = cluster.signed(&node_key(3), Action::KnowRules { node: 3, rules: 5 });
-        cluster.submit(announcement);
-        assert_eq!(check(&cluster, None), Ok(()));
-        assert_eq!(check(&cluster, Some(6)), unreadable, "it was downgraded");
     }
 }

@@ -22,6 +22,7 @@ mod delivery;
 mod freshness;
 mod link_monitor;
 mod majority_monitor;
+mod member_versions;
 mod membership_check;
 mod offer;
 mod peer_prober;

@@ -9,17 +9,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::{
-    ACCESS_VERSION, BATCH_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION, RULES_5_VERSION, SAFEGUARDS_VERSION,
-};
+use ledger::log::action::SAFEGUARDS_VERSION;
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
-use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
+use ledger::{Action, Genesis, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::cadence;
+use super::member_versions::{self, COMMON_VERSION, MemberVersions};
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry, RequestError};
@@ -34,14 +33,6 @@ const EVERY: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(2);
 /// How long the response to a probe stays valid.
 const VALID: Duration = Duration::from_secs(5);
-
-// Jumps and batches share one record of the members' builds.
-const _: () = assert!(BATCH_VERSION == JUMP_VERSION);
-
-/// An empty file that records that all members were seen to read entries of version 3, so that one that is down holds back neither
-/// time nor batches.
-const UPGRADED: &str = "upgraded/entries-3";
-const UPGRADED_DIR: &str = "upgraded";
 
 /// Probes the other members and holds the results.
 pub(crate) struct PeerProber {
@@ -67,10 +58,7 @@ struct State {
     /// Why the last probe failed, if it did.
     unreachable: BTreeMap<NodeId, String>,
     links: LinkStats,
-    /// See [`UPGRADED`].
-    upgraded: bool,
-    /// Whether the cluster was founded jointly.
-    joint: bool,
+    versions: MemberVersions,
     /// Whether this node was removed. It is never reset, because node ids are not reused.
     removed: bool,
 }
@@ -85,33 +73,6 @@ impl State {
     fn fresh(&self, node: NodeId) -> Option<&Answer> {
         let answer = self.answers.get(&node)?;
         (answer.received.elapsed() <= VALID).then_some(answer)
-    }
-
-    /// The members other than `own` that have not reported, since this node started, that they read entries of this version.
-    fn not_seen_to_read(&self, version: u8, own: NodeId) -> impl Iterator<Item = NodeId> {
-        let reads = move |node: &NodeId| {
-            self.answers
-                .get(node)?
-                .report
-                .map(|report| report.entry_version >= version)
-        };
-        self.members
-            .iter()
-            .copied()
-            .filter(move |node| *node != own && reads(node) != Some(true))
-    }
-
-    /// The members other than `own` that may not read entries of version 3: jumps and batches.
-    fn jump_blockers(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
-        let reads = |report: Report| report.entry_version >= JUMP_VERSION;
-        // A member that is down counts as upgraded if another member has seen that it is.
-        let mut reports = self.answers.values().filter_map(|answer| answer.report);
-        let upgraded = self.upgraded || reports.any(|report| report.all_upgraded);
-        let blocks = move |node: &NodeId| match self.answers.get(node) {
-            Some(answer) => !answer.report.is_some_and(reads),
-            None => *node != own && !upgraded,
-        };
-        self.members.iter().copied().filter(blocks)
     }
 }
 
@@ -136,30 +97,41 @@ impl PeerProber {
         })
     }
 
-    /// Probes until the replica is gone. `founded_upgraded`: older builds can't even read the log's first entry.
-    pub(crate) async fn run(
-        self: Arc<Self>,
-        replica: Replica,
-        disk: Arc<dyn Disk>,
-        founded_upgraded: bool,
-        joint: bool,
-    ) {
-        {
-            let mut state = self.state.lock();
-            (state.upgraded, state.joint) = (founded_upgraded, joint);
-        }
-        if let Err(error) = self.probe_members(&replica, &*disk).await {
-            replica.disk_failed(&error);
+    /// Takes note of the entry versions that the cluster's founding implies.
+    pub(crate) fn note_genesis(&self, genesis: &Genesis, is_recovered: bool) {
+        self.state.lock().versions.note_genesis(genesis, is_recovered);
+    }
+
+    /// Probes until the replica is gone.
+    pub(crate) async fn run(self: Arc<Self>, replica: Replica, disk: Arc<dyn Disk>) {
+        // These run side by side, because a slow disk must not let the readings of the members' clocks expire.
+        tokio::select! {
+            biased;
+            Err(error) = self.persist_versions(&*disk) => replica.disk_failed(&error),
+            () = self.probe_members(&replica) => {}
         }
     }
 
-    async fn probe_members(&self, replica: &Replica, disk: &dyn Disk) -> io::Result<()> {
-        let upgraded = match disk.open(UPGRADED, false).await {
-            Ok(_) => true,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => false,
-            Err(error) => return Err(error),
-        };
-        self.state.lock().upgraded |= upgraded;
+    /// Keeps the version that all members were seen to read on the disk, until that is the newest one.
+    async fn persist_versions(&self, disk: &dyn Disk) -> io::Result<()> {
+        let mut stored = member_versions::load(disk).await?;
+        self.state.lock().versions.note_stored(stored);
+        self.probed.notify_waiters();
+
+        while stored < NEWEST {
+            let probed = self.probed.notified();
+            let seen = self.state.lock().versions.seen();
+            if seen > stored {
+                member_versions::store(disk, seen).await?;
+                stored = seen;
+            } else {
+                probed.await;
+            }
+        }
+        Ok(())
+    }
+
+    async fn probe_members(&self, replica: &Replica) {
         let mut status = replica.watch_status();
         let mut seen = Status::default();
         let mut probes = FuturesUnordered::new();
@@ -173,7 +145,7 @@ impl PeerProber {
             let answered = tokio::select! {
                 biased;
                 Some(answered) = probes.next() => Some(answered),
-                alive = news => if alive { None } else { return Ok(()) },
+                alive = news => if alive { None } else { return },
                 _ = tick.tick() => None,
             };
             if let Some((node, answer)) = answered {
@@ -192,7 +164,9 @@ impl PeerProber {
                     }
                 }
             }
+            self.note_ledger();
             self.probed.notify_waiters();
+
             let rejections = replica.rejections();
             let refusals = rejections
                 .borrow()
@@ -200,11 +174,6 @@ impl PeerProber {
                 .filter(|why| **why == Rejection::Removed)
                 .count();
             self.notice_removal(refusals);
-            if self.notice_upgrade() {
-                disk.create_dir(UPGRADED_DIR).await?;
-                disk.open(UPGRADED, true).await?;
-                disk.sync_dir(UPGRADED_DIR).await?;
-            }
         }
     }
 
@@ -227,7 +196,10 @@ impl PeerProber {
         let mut state = self.state.lock();
         state.links.observe(status);
         state.configs.clone_from(&status.voters);
-        state.members = status.addrs.keys().copied().collect();
+
+        let members = status.addrs.keys().copied().collect();
+        state.versions.note_members(&members, self.node);
+        state.members = members;
         state.answers.retain(|node, _| status.addrs.contains_key(node));
         state
             .unreachable
@@ -240,17 +212,16 @@ impl PeerProber {
             Ok(report) => {
                 let received = Instant::now();
                 state.answers.insert(node, Answer { received, report });
+                state.versions.note_answer(node, report);
                 state.unreachable.remove(&node);
             }
             Err(error) => drop(state.unreachable.insert(node, error.to_string())),
         }
     }
 
-    /// Returns whether this is the first time that all members are known to read jumps.
-    fn notice_upgrade(&self) -> bool {
-        let mut state = self.state.lock();
-        let all_read = !state.members.is_empty() && state.jump_blockers(self.node).next().is_none();
-        all_read && !std::mem::replace(&mut state.upgraded, true)
+    fn note_ledger(&self) {
+        let registry = self.registry();
+        self.state.lock().versions.note_ledger(&registry);
     }
 
     /// Detects this node's removal from the reports of most responding members, since a node that was offline never receives that entry.
@@ -277,59 +248,19 @@ impl PeerProber {
             clock_ms: self.clock.now().get(),
             entry_version: NEWEST,
             asker_removed: in_ledger && !state.members.contains(&asker),
-            all_upgraded: state.upgraded,
+            all_upgraded: state.versions.all_upgraded(),
         }
     }
 
     /// Checks that every member can decode a log entry with this action.
     pub(crate) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
-        // The ledger asks only the voters. A learner of an older build would refuse the adoption, and diverge.
-        if let Action::AdoptRules { rules: rules @ 3..=5 } = *action {
-            let version = match rules {
-                3 => SAFEGUARDS_VERSION,
-                4 => LIMITS_VERSION,
-                _ => RULES_5_VERSION,
-            };
-            let state = self.state.lock();
-            let old = state
-                .not_seen_to_read(version, self.node)
-                .filter(|node| state.answers.contains_key(node));
-            let nodes: Vec<NodeId> = old.collect();
-            if !nodes.is_empty() {
-                return Err(RequestError::MemberTooOld { nodes });
-            }
-        }
-        if action.version() < BATCH_VERSION {
+        if self.state.lock().versions.check(action).is_ok() {
             return Ok(());
         }
-        // Checkpoints need endorsements, also while a member is down. Every build that has their rules reads them.
-        if matches!(action, Action::Endorse { .. }) && self.registry().rules >= ledger::checkpoint::RULES {
-            return Ok(());
-        }
-        // A member that can't read replacements has halted at the first, so waiting for one that is down would protect nothing.
-        if action.version() == REPLACEMENT_VERSION && self.registry().has_replacements {
-            return Ok(());
-        }
-        let state = self.state.lock();
-        let blockers: Vec<NodeId> = match action.version() {
-            BATCH_VERSION => state.jump_blockers(self.node).collect(),
-            // In a jointly founded cluster every member reads this version, because the genesis entry has it too.
-            ACCESS_VERSION if state.joint => Vec::new(),
-            // These actions are refused until their rules are adopted, which requires builds that read the version.
-            SAFEGUARDS_VERSION | LIMITS_VERSION | RULES_5_VERSION => Vec::new(),
-            version => state.not_seen_to_read(version, self.node).collect(),
-        };
-        let (old, unknown): (Vec<_>, Vec<_>) =
-            blockers.iter().partition(|node| state.answers.contains_key(node));
-        if state.members.is_empty() {
-            Err(RequestError::NoLeader)
-        } else if !old.is_empty() {
-            Err(RequestError::MemberTooOld { nodes: old })
-        } else if !unknown.is_empty() {
-            Err(RequestError::MemberVersionUnknown { nodes: unknown })
-        } else {
-            Ok(())
-        }
+
+        // An entry since the last probe may imply the version.
+        self.note_ledger();
+        self.state.lock().versions.check(action)
     }
 
     /// Like [`Self::check_readable`], but first waits for the members' first responses, as is necessary just after startup.
@@ -339,7 +270,7 @@ impl PeerProber {
         deadline: Instant,
     ) -> Result<(), RequestError> {
         // Ordinary writes return here, so that they don't contend for the lock inside `probed`.
-        if action.version() < BATCH_VERSION {
+        if action.version() <= COMMON_VERSION {
             return self.check_readable(action);
         }
         let probes_done = deadline.min(Instant::now() + PATIENCE);
@@ -377,7 +308,7 @@ impl PeerProber {
             own,
             majority: majority_time(&state.configs, clock),
             majority_answers: majority_time(&state.configs, answers).is_some(),
-            may_jump: state.jump_blockers(self.node).next().is_none(),
+            may_jump: state.versions.blockers(JUMP_VERSION).next().is_none(),
         }
     }
 
@@ -415,10 +346,9 @@ impl PeerProber {
             .collect()
     }
 
-    /// The newest entry version that a member has said it reads: 0 if its build doesn't say, and `None` if it hasn't responded.
-    pub(crate) fn entry_version(&self, node: NodeId) -> Option<u8> {
-        let report = self.state.lock().answers.get(&node)?.report;
-        Some(report.map_or(0, |report| report.entry_version))
+    /// The members that hold back entries of this version.
+    pub(crate) fn blockers(&self, version: u8) -> Vec<NodeId> {
+        self.state.lock().versions.blockers(version).collect()
     }
 
     pub(crate) fn is_unreachable(&self, node: NodeId) -> bool {
@@ -461,7 +391,7 @@ impl PeerProber {
                 .filter(|_| ledger.begun)
                 .map(|time| minus(time, ledger.now)),
             skew_ms: clocks.majority.map(|time| minus(clocks.own, time)),
-            jump_blocked_by: state.jump_blockers(self.node).collect(),
+            jump_blocked_by: state.versions.blockers(JUMP_VERSION).collect(),
             ..Health::default()
         }
     }
@@ -480,6 +410,7 @@ pub(super) async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Repo
 
 #[cfg(test)]
 mod tests {
+    use ledger::log::action::RULES_5_VERSION;
     use raft::PeerAddr;
 
     use super::*;
@@ -541,7 +472,7 @@ mod tests {
         });
         prober.note(2, Ok(vouching));
         assert_eq!(checked().await, Ok(()));
-        assert!(prober.notice_upgrade() && prober.report(2).all_upgraded);
+        assert!(prober.report(2).all_upgraded);
         // A member's own response overrides what others report about it.
         prober.note(3, Ok(None));
         assert_eq!(
@@ -600,10 +531,10 @@ mod tests {
             "node 3 is unknown"
         );
         prober.note(3, Ok(None));
-        assert!(!prober.notice_upgrade());
+        assert!(!prober.report(2).all_upgraded);
         assert_eq!(prober.health().jump_blocked_by, [3]);
         prober.note(3, Ok(report(DAY, false)));
-        assert!(prober.notice_upgrade() && !prober.notice_upgrade());
+        assert!(prober.report(2).all_upgraded);
         tokio::time::advance(VALID).await;
         assert_eq!(prober.policy(at(0)), TimePolicy::Jump(at(DAY + 5_000)));
         tokio::time::advance(EVERY).await;

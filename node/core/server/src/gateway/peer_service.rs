@@ -20,6 +20,7 @@ use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
+use crate::backend::RequestError;
 use crate::bill::{Caveats, Query};
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::read_view::ReadView;
@@ -104,9 +105,13 @@ impl PeerService {
             tracing::warn!(signer = ?envelope.signer, "envelope dropped: {why}");
             return Some(Intake::LeaveOut);
         }
-        if self.prober.check_readable(&envelope.action).is_err() {
-            return Some(Intake::Defer);
+
+        match self.prober.check_readable(&envelope.action) {
+            // The sender has made the same check, and may have seen a member that this node never has.
+            Ok(()) | Err(RequestError::MemberVersionUnknown { .. }) => {}
+            Err(_) => return Some(Intake::Defer),
         }
+
         let is_joint = ledger.access().is_joint();
         Some(match membership_check::is_checked(&envelope.action, is_joint) {
             true => Intake::Check(Box::new(envelope)),

@@ -201,14 +201,13 @@ fn spawn_gateway_tasks(
         disk_watchdog,
         ..
     } = state;
-    let (genesis, replica) = (&setup.config.genesis, gateway.replica());
-    let probing = Arc::clone(&prober).run(
-        replica.clone(),
-        Arc::clone(&setup.seams.disk),
-        genesis.rules() > Some(1) || gateway.lineage().number() > 0,
-        genesis.is_joint(),
-    );
+    let genesis = &setup.config.genesis;
+    let replica = gateway.replica();
+
+    prober.note_genesis(genesis, gateway.lineage().number() > 0);
+    let probing = Arc::clone(&prober).run(replica.clone(), Arc::clone(&setup.seams.disk));
     supervisor.spawn("peer prober", probing);
+
     let batcher = Batcher {
         replica: replica.clone(),
         ledger: Arc::clone(&state.ledger),

@@ -6,7 +6,7 @@ use ledger::{Action, AssetUpsert};
 use super::three_nodes::{Three, act, certified, epoch, on_local_set, reached, settle, stop, within};
 use crate::gateway::{Backend as _, RequestError};
 
-fn batch(meters: [&str; 2]) -> Action {
+pub(super) fn batch(meters: [&str; 2]) -> Action {
     let item = |meter: &str| AssetUpsert {
         asset: meter.parse().expect("an id"),
         kind: None,

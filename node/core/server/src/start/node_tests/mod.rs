@@ -3,6 +3,7 @@
 mod admission;
 mod batches;
 mod billing_runs;
+mod entry_versions;
 mod forger;
 mod members;
 mod merging;

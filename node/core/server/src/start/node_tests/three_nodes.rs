@@ -92,7 +92,7 @@ impl Clock for Shifted {
 
 /// Three nodes and the state needed to restart them.
 pub(super) struct Three {
-    dir: tempfile::TempDir,
+    pub(super) dir: tempfile::TempDir,
     network: MemoryNetwork,
     config: Cluster,
     clocks: [Arc<Shifted>; 3],

@@ -1,0 +1,88 @@
+//! A majority logs entries of every version while a member is down.
+
+use ledger::log::entry::NEWEST;
+use ledger::model::contract::ppa::Replacement;
+use ledger::{Action, AssetId, MicroCurrency, Wh};
+
+use super::three_nodes::{Three, act, key, on_local_set, reached, settle, stop, within};
+use crate::gateway::{Backend as _, sign_envelope};
+
+/// An action of each entry version, oldest first.
+fn actions() -> [Action; NEWEST as usize] {
+    let roof: AssetId = "roof".parse().expect("an id");
+    let replacement = Replacement {
+        contract: "sun".parse().expect("an id"),
+        new_id: "sun@2".parse().expect("an id"),
+        price: MicroCurrency::ZERO,
+        energy: Wh::ZERO,
+        valid_from: None,
+        drop_later: false,
+    };
+
+    [
+        settle("roof", 7, 5),
+        Action::AdoptRules { rules: 5 },
+        super::batches::batch(["a", "b"]),
+        Action::Withdraw {
+            action: settle("roof", 7, 5).digest(),
+        },
+        Action::SetMeterDirection {
+            meter: roof.clone(),
+            fed_in: true,
+        },
+        Action::CloseMarket { market: roof.clone() },
+        Action::SuspendMembers {
+            market: roof.clone(),
+            assets: vec![roof],
+        },
+        Action::ReplaceContract { replacement },
+    ]
+}
+
+#[tokio::test]
+async fn a_restarted_majority_logs_an_action_of_each_entry_version() {
+    on_local_set(async {
+        let mut three = Three::new("");
+        three.genesis = three.genesis.clone().with_rules(5);
+        let all = [
+            three.start(1, None).await,
+            three.start(2, None).await,
+            three.start(3, None).await,
+        ];
+        act(&all[0], settle("roof", 6, 5)).await;
+        for node in [1, 2] {
+            let record = three
+                .dir
+                .path()
+                .join(format!("node-{node}/upgraded/entries-{NEWEST}"));
+            reached("the record of the versions", || record.exists()).await;
+        }
+        stop(all).await;
+
+        let nodes = [three.start(1, None).await, three.start(2, None).await];
+        let mut last = act(&nodes[0], settle("roof", 6, 5)).await;
+        for (version, action) in (1..).zip(actions()) {
+            assert_eq!(action.version(), version);
+
+            // One node leads, and the other forwards. An action that the ledger refuses is logged too.
+            for (position, node) in (0..).zip(&nodes) {
+                let nonce = [2 * version + position; 16];
+                let not_after = last.now.plus(120_000);
+                let envelope = sign_envelope(
+                    &key(101),
+                    three.genesis.cluster(),
+                    nonce,
+                    not_after,
+                    action.clone(),
+                );
+                let receipt = within("an action", node.gateway().submit_envelope(envelope)).await;
+                let receipt = receipt.unwrap_or_else(|error| panic!("version {version}: {error}"));
+
+                assert!(receipt.index > last.index, "version {version}: {receipt:?}");
+                last = receipt;
+            }
+        }
+        stop(nodes).await;
+    })
+    .await;
+}
