@@ -87,6 +87,8 @@ impl Case {
             "`network` or `[timing]`"
         } else if case.settings == NodeSettings::Default {
             "`settings = \"default\"`"
+        } else if case.settings == NodeSettings::Archiving {
+            "`settings = \"archiving\"`"
         } else {
             return Ok(Case::of(case));
         };

@@ -13,6 +13,8 @@ pub(crate) enum NodeSettings {
     Default,
     /// The seed chooses them, often far lower, so that short runs reach snapshots, archives and limits.
     Drawn,
+    /// A real node's, except that it keeps no sealed epoch in memory, so that a short run uses the archive with every seed.
+    Archiving,
 }
 
 /// Tells the reader of a report how to avoid drawn settings.
@@ -37,7 +39,7 @@ impl std::fmt::Display for DrawnSetting {
 impl RunSpec {
     /// The settings of this case's `cluster` that differ from the defaults although the user didn't choose them.
     pub(crate) fn drawn_settings(&self, cluster: &Cluster) -> Vec<DrawnSetting> {
-        if self.settings == NodeSettings::Default {
+        if self.settings != NodeSettings::Drawn {
             return Vec::new();
         }
 

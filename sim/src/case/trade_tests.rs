@@ -35,7 +35,12 @@ fn a_mistake_gets_its_line_and_a_suggestion() {
         ("nodes = 3", "clients = 2", 2, "remove `clients`"),
         ("nodes = 3", "parties = true", 2, "remove `parties`"),
         ("nodes = 3", "rules = 2", 2, "rules 3 or later"),
-        ("nodes = 3", "settings = 'real'", 2, "`default` or `drawn`"),
+        (
+            "nodes = 3",
+            "settings = 'real'",
+            2,
+            "`default`, `drawn`, `archiving`",
+        ),
         ("nodes = 3", "nodes = 2", 7, "from 1 to 2"),
         ("12s", "11m", 3, "at most `10m`"),
         ("nodes = 3", "trade_from = '4s'", 5, "`duration = \"13s\"`"),

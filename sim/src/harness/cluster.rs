@@ -293,9 +293,14 @@ impl ClusterSetup {
              [timing]\nrequest_ms = {request_ms}\n\
              [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
         );
-        if case.settings == NodeSettings::Drawn {
-            text += &drawn;
-        }
+        text += match case.settings {
+            NodeSettings::Default => "",
+            NodeSettings::Drawn => &drawn,
+            NodeSettings::Archiving => {
+                "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0"
+            }
+        };
+
         let mut cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
         cluster.timing = case.timing.map_or(cluster.timing, |own| own.0);
         let mut genesis = Genesis {
