@@ -131,12 +131,8 @@ impl ShrinkArgs {
         // A candidate that takes much longer than the original has hung, which is a different failure.
         let limit = Duration::from_secs_f64(first.outcome.wall_s * 3.0 + 20.0);
 
-        // Saves a case, whose run had this outcome, as a regression test.
-        let save = |case: &RunSpec, run: &CaseOutcome| {
-            let test = goal.regression_test(case, &original, run);
-            output::replace(&out, &test.to_toml_for(&out)).map(|()| test)
-        };
-        let mut saved = save(&case, &first)?;
+        let mut smallest = goal.regression_test(&case, &original, &first);
+        let save = |test: &RunSpec| output::replace(&out, &test.to_toml_for(&out));
         eprintln!("each smaller case is saved to {}", out.display());
 
         let mut error = None;
@@ -149,7 +145,8 @@ impl ShrinkArgs {
                 return Ok(None);
             }
 
-            saved = save(candidate, &run)?;
+            smallest = goal.regression_test(candidate, &original, &run);
+            save(&smallest)?;
             Ok(at_ms)
         };
         let mut fails = |candidate: &RunSpec| {
@@ -178,7 +175,9 @@ impl ShrinkArgs {
                 out.display()
             );
         }
-        Ok(Some((saved, out)))
+
+        save(&smallest)?;
+        Ok(Some((smallest, out)))
     }
 }
 

@@ -321,8 +321,8 @@ pub enum RequestError {
     ChangeRefused(ChangeRefusal),
     /// Some members run a build that can't read the action's log entry. The request had no effect.
     #[error(
-        "nodes {nodes:?} run an older build that can't read this action; upgrade them. Roles, proposals and changes of PPAs need \
-         that; a batch can be sent one by one with asset.upsert and contract.add"
+        "nodes {nodes:?} run an older build that can't read this action; upgrade them. A batch can instead be sent one by one \
+         with asset.upsert and contract.add"
     )]
     MemberTooOld {
         /// The ids of the affected members.
@@ -330,8 +330,8 @@ pub enum RequestError {
     },
     /// Members that may run an older build don't respond; another node may know their build. The request had no effect.
     #[error(
-        "nodes {nodes:?} don't respond and may run an older build that can't read this action; start or remove them. Roles, \
-         proposals and changes of PPAs need that; a batch can be sent one by one with asset.upsert and contract.add"
+        "nodes {nodes:?} don't respond and may run an older build that can't read this action; start them once, or remove them. \
+         A batch can instead be sent one by one with asset.upsert and contract.add"
     )]
     MemberVersionUnknown {
         /// The ids of the affected members.

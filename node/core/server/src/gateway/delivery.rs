@@ -112,9 +112,7 @@ impl Gateway {
             true => Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
             false => until,
         };
-        self.prober()
-            .await_readable(&envelope.action, until.first)
-            .await?;
+        self.await_readable(&envelope.action, until.first).await?;
         self.pace_sealing(&envelope.action, until).await;
         let _room = self.room_for_archived(&envelope.action, until).await?;
         let bytes = Bytes::from(envelope.to_bytes());
@@ -165,6 +163,18 @@ impl Gateway {
                 () = tokio::time::sleep(pause) => {}
             }
             pause = (pause * 2).min(Duration::from_millis(500));
+        }
+    }
+
+    /// Checks that every member can decode the action, by what this node or its peers know.
+    async fn await_readable(&self, action: &Action, deadline: Instant) -> Result<(), RequestError> {
+        let prober = self.prober();
+        match prober.await_readable(action, deadline).await {
+            Err(RequestError::MemberVersionUnknown { .. }) => {
+                Box::pin(prober.learn_seen_version(self.replica())).await;
+                prober.check_readable(action)
+            }
+            checked => checked,
         }
     }
 

@@ -67,9 +67,9 @@ impl MemberVersions {
         self.announced_rules.clone_from(&registry.announced_rules);
     }
 
-    /// Takes the version that [`load`] found.
-    pub(super) fn note_stored(&mut self, version: u8) {
-        self.seen = self.seen.max(version);
+    /// Takes the version that [`load`] found, or that another member has seen all members read.
+    pub(super) fn note_seen(&mut self, version: u8) {
+        self.seen = self.seen.max(version.min(NEWEST));
     }
 
     pub(super) fn note_members(&mut self, members: &BTreeSet<NodeId>, own: NodeId) {

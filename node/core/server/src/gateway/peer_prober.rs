@@ -115,17 +115,22 @@ impl PeerProber {
     /// Keeps the version that all members were seen to read on the disk, until that is the newest one.
     async fn persist_versions(&self, disk: &dyn Disk) -> io::Result<()> {
         let mut stored = member_versions::load(disk).await?;
-        self.state.lock().versions.note_stored(stored);
+        self.state.lock().versions.note_seen(stored);
         self.probed.notify_waiters();
 
         while stored < NEWEST {
             let probed = self.probed.notified();
-            let seen = self.state.lock().versions.seen();
-            if seen > stored {
-                member_versions::store(disk, seen).await?;
-                stored = seen;
-            } else {
+            let seen = self.seen_version();
+            if seen <= stored {
                 probed.await;
+                continue;
+            }
+
+            match member_versions::store(disk, seen).await {
+                Ok(()) => stored = seen,
+                // The log has reserved its space, so the node can go on.
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => tokio::time::sleep(VALID).await,
+                Err(error) => return Err(error),
             }
         }
         Ok(())
@@ -284,6 +289,25 @@ impl PeerProber {
             };
             if tokio::time::timeout_at(until, probed).await.is_err() {
                 return checked;
+            }
+        }
+    }
+
+    /// The newest entry version that all members were once seen to read.
+    pub(super) fn seen_version(&self) -> u8 {
+        self.state.lock().versions.seen()
+    }
+
+    /// Asks the responding members what they have seen, since this node may have joined while a member was down.
+    pub(super) async fn learn_seen_version(&self, replica: &Replica) {
+        let mut responding = self.state.lock().members.clone();
+        responding.retain(|node| self.answered_within(*node, VALID));
+
+        let ask = |node| replica.call(node, peer_protocol::encode(&Request::SeenVersion), PATIENCE);
+        let answers = futures::future::join_all(responding.into_iter().map(ask)).await;
+        for answer in answers.into_iter().flatten() {
+            if let Some(Response::SeenVersion(version)) = peer_protocol::decode(&answer) {
+                self.state.lock().versions.note_seen(version);
             }
         }
     }

@@ -39,6 +39,8 @@ pub(crate) enum Request {
     CheckpointSignatures(u64),
     /// Asks any member whether its rules require certified snapshots. Older builds answer `Malformed`.
     RequiresCertificates,
+    /// Asks any member for the newest entry version that it has seen all members read. Older builds answer `Malformed`.
+    SeenVersion,
 }
 
 impl Request {
@@ -103,6 +105,8 @@ pub(crate) enum Response {
     CheckpointSignatures(Bytes),
     /// The answer to [`Request::RequiresCertificates`].
     RequiresCertificates(bool),
+    /// The answer to [`Request::SeenVersion`].
+    SeenVersion(u8),
 }
 
 const VERSION: u8 = 1;

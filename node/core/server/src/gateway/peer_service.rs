@@ -275,6 +275,7 @@ impl Service for PeerService {
                 Some(Request::RequiresCertificates) => {
                     Response::RequiresCertificates(self.checkpoints.is_required())
                 }
+                Some(Request::SeenVersion) => Response::SeenVersion(self.prober.seen_version()),
                 Some(Request::ReadPoint) => self.read_point().await,
                 None => {
                     tracing::warn!(from, bytes = request.len(), "malformed peer request");

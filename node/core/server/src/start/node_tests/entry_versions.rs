@@ -58,6 +58,8 @@ async fn a_restarted_majority_logs_an_action_of_each_entry_version() {
             reached("the record of the versions", || record.exists()).await;
         }
         stop(all).await;
+        // Like a node that joined after node 3 had failed, node 1 has never seen it.
+        std::fs::remove_dir_all(three.dir.path().join("node-1/upgraded")).expect("the record");
 
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         let mut last = act(&nodes[0], settle("roof", 6, 5)).await;
