@@ -22,7 +22,6 @@ mod delivery;
 mod freshness;
 mod link_monitor;
 mod majority_monitor;
-mod member_versions;
 mod membership_check;
 mod offer;
 mod peer_prober;

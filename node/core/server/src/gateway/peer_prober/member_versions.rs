@@ -13,8 +13,8 @@ use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Genesis, NodeId};
 use raft::Disk;
 
-use super::peer_protocol::Report;
 use crate::backend::{Registry, RequestError};
+use crate::gateway::peer_protocol::Report;
 
 /// Every build that speaks the peer protocol reads this version.
 pub(super) const COMMON_VERSION: u8 = 2;

@@ -3,6 +3,8 @@
 //! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, to report lag and skew and to know the
 //! time as soon as they lead.
 
+mod member_versions;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
@@ -17,8 +19,8 @@ use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use self::member_versions::{COMMON_VERSION, MemberVersions};
 use super::cadence;
-use super::member_versions::{self, COMMON_VERSION, MemberVersions};
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry, RequestError};
