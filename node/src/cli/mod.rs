@@ -35,7 +35,6 @@ mod table;
 mod text;
 mod totals;
 mod up;
-mod up_nodes;
 mod verify;
 
 use std::fmt;

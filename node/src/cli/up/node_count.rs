@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-use super::Failure;
-use super::support::cluster_file;
-use super::support::local_nodes::{at, is_loopback};
+use crate::cli::Failure;
+use crate::cli::support::cluster_file;
+use crate::cli::support::local_nodes::{at, is_loopback};
 use server::base::config::{Actors, Cluster, SHIPPED, Tls};
 use server::errln;
 use server::keys::identity;

@@ -1,5 +1,8 @@
 //! `gridseal up`: the whole cluster on this machine, with the demonstration.
 
+mod node_count;
+mod readiness;
+
 use std::ffi::OsString;
 use std::fs::{File, TryLockError};
 use std::net::{TcpListener, ToSocketAddrs as _};
@@ -7,10 +10,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::Client;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::Instant;
 
+pub(super) use self::readiness::ready;
 use super::children::{Children, Recipe};
 use super::demo::live::{self, Live, LiveSwitch};
 use super::demo::market::{self, StreetMarket};
@@ -18,17 +21,13 @@ use super::fault_controller::FaultController;
 use super::support::poll::Poll;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
-use super::support::{cluster_file, leader, local_nodes};
-use super::{ClusterPaths, Failure, demo, rules, up_nodes};
+use super::support::{cluster_file, local_nodes};
+use super::{ClusterPaths, Failure, demo, rules};
 use server::base::config::{Cluster, api_url};
 use server::base::output;
 use server::keys::identity;
 use server::{errln, outln};
 
-/// How long the nodes may take to be ready.
-const READY: Duration = Duration::from_secs(60);
-/// How long a node may take before the others are asked whether it was removed.
-const REMOVED: Duration = Duration::from_secs(3);
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its handover.
 const PORTS: Duration = Duration::from_secs(7);
 /// The polling interval.
@@ -89,7 +88,7 @@ pub(super) struct Up {
 impl Up {
     pub(super) async fn run(self) -> Result<(), Failure> {
         if self.print_cluster {
-            return output::print_text(up_nodes::built_in(self.nodes.map(usize::from))?)
+            return output::print_text(node_count::built_in(self.nodes.map(usize::from))?)
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         let (cluster, file) = cluster_file::of(&self.place)?;
@@ -108,11 +107,11 @@ impl Up {
         let data = &self.place.data;
         let _lock = lock(data)?;
         let (cluster, file) = match self.nodes {
-            Some(count) => up_nodes::with_count(cluster, file, data, count.into())?,
+            Some(count) => node_count::with_count(cluster, file, data, count.into())?,
             None => (cluster, file),
         };
         if self.place.cluster.is_none() {
-            up_nodes::warn_of_unused_options(file.as_deref(), data);
+            node_count::warn_of_unused_options(file.as_deref(), data);
         }
         let (cluster, file) = match self.market {
             true => market::with_short_epochs(cluster, file, data)?,
@@ -163,7 +162,7 @@ impl Up {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let client = Client::new(apis, PATIENCE);
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
-        let ready = self.majority(&client, &ids).await?;
+        let ready = readiness::majority(&client, &ids, self.once).await?;
         let ready: Vec<String> = ready
             .iter()
             .map(|node| client.address(*node).to_owned())
@@ -234,27 +233,6 @@ impl Up {
             errln!("The street has stopped trading: {failure}");
         }
         std::future::pending().await
-    }
-
-    /// Waits until a majority is ready, warns if a node isn't, and returns the ready nodes' positions. Only `--once` makes it time out.
-    async fn majority(&self, client: &Client, ids: &[u64]) -> Result<Vec<usize>, Failure> {
-        let waiting = WaitNotice::new();
-        loop {
-            let (ready, late) = readiness(client, ids, &waiting).await?;
-            warn_of_unlisted_voters(client, ids).await;
-            match late {
-                Some(late) if 2 * ready.len() <= ids.len() => {
-                    if self.once {
-                        return Err(late);
-                    }
-                }
-                Some(late) => {
-                    errln!("{late}. Continuing without it.");
-                    return Ok(ready);
-                }
-                None => return Ok(ready),
-            }
-        }
     }
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
@@ -388,92 +366,6 @@ pub(super) fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Re
         }
     };
     Ok(cluster.nodes.iter().map(|node| recipe(node.id)).collect())
-}
-
-/// Waits until every node says that it is ready.
-pub(super) async fn ready(client: &Client) -> Result<(), Failure> {
-    match readiness(client, &[], &WaitNotice::new()).await? {
-        (_, Some(late)) => Err(late),
-        (_, None) => Ok(()),
-    }
-}
-
-/// Returns the positions of the nodes that become ready in time, and the error of the first that doesn't. `ids` are the nodes' ids
-/// in the client's order; those that aren't members are skipped.
-async fn readiness(
-    client: &Client,
-    ids: &[u64],
-    waiting: &WaitNotice,
-) -> Result<(Vec<usize>, Option<Failure>), Failure> {
-    let (started, poll) = (Instant::now(), Poll::new(PAUSE, READY));
-    let mut members = Vec::new();
-    let mut late = None;
-    for node in 0..client.len() {
-        loop {
-            if let Some(id) = ids.get(node)
-                && started.elapsed() > REMOVED
-                && is_removed(client, *id).await?
-            {
-                errln!("Node {id} is not a member of the cluster, and is ignored.");
-                break;
-            }
-            let said = match client.request(node, &ApiRequest::get("/readyz")).await? {
-                Ok(answer) if answer.is_ok() => {
-                    members.push(node);
-                    break;
-                }
-                Ok(answer) => format!("{} answers {} {}", answer.node, answer.status, answer.body),
-                Err(silence) => silence,
-            };
-            waiting.on(&format!("a node is not ready: {said}"));
-            if !poll.again().await {
-                let message = format!(
-                    "not ready after {} s: {said}; see the nodes' logs",
-                    READY.as_secs()
-                );
-                late.get_or_insert(Failure::Unavailable(message));
-                break;
-            }
-        }
-    }
-    Ok((members, late))
-}
-
-/// Warns if the cluster has voters besides the nodes `ids` of the cluster file.
-async fn warn_of_unlisted_voters(client: &Client, ids: &[u64]) {
-    // If no node responds, the caller reports that.
-    let Ok(view) = leader::best_view(client).await else {
-        return;
-    };
-    let voters = view.status.voters;
-    let unlisted: Vec<String> = voters
-        .iter()
-        .filter(|id| !ids.contains(id))
-        .map(ToString::to_string)
-        .collect();
-    if !unlisted.is_empty() {
-        errln!(
-            "warning: this cluster has {} voters, and a certificate needs the signatures of {}. These are not in the cluster file, and \
-             weren't started: {}. Unless they run elsewhere, name the file that lists all nodes with --cluster FILE, or start over in a \
-             new directory with --data DIR.",
-            voters.len(),
-            ledger::log::voters::quorum(voters.len()),
-            unlisted.join(", ")
-        );
-    }
-}
-
-/// Whether a ready node reports that node `id` is not a member.
-async fn is_removed(client: &Client, id: u64) -> Result<bool, Failure> {
-    let statuses = leader::views(client)
-        .await?
-        .into_iter()
-        .flatten()
-        .map(|view| view.status);
-    let best = statuses
-        .filter(|status| status.is_ready())
-        .max_by_key(leader::rank);
-    Ok(best.is_some_and(|status| !status.voters.contains(&id) && !status.learners.contains(&id)))
 }
 
 #[cfg(test)]
