@@ -29,6 +29,16 @@ fn a_trade_has_the_newest_rules_and_default_settings_unless_it_says_otherwise() 
 }
 
 #[test]
+fn a_price_is_read_as_on_the_command_line() {
+    let case = RunSpec::parse("s.toml", EXAMPLE).unwrap();
+    for price in ["200EUR/MWh", "0.2 GBP/kWh", "20 ct/kWh"] {
+        let text = EXAMPLE.replace("20ct", price);
+        assert_ne!(text, EXAMPLE);
+        assert_eq!(RunSpec::parse("s.toml", &text).unwrap(), case);
+    }
+}
+
+#[test]
 fn a_mistake_gets_its_line_and_a_suggestion() {
     let reordering = r#"from_epoch = 7, order = ["bake", "wash"]"#;
     for (right, wrong, line, suggestion) in [

@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use server::base::quantity;
+
 use crate::faults::scaled;
 
 /// Reads a number with a unit and perhaps a minus sign, and multiplies it by ten to the power of `digits`.
@@ -15,9 +17,7 @@ pub(super) fn read_signed(text: &str, unit: &str, digits: usize) -> Option<i64> 
 
 /// Reads an energy as watt-hours.
 pub(crate) fn read_energy(text: &str) -> Result<i64, String> {
-    let mut units = [("Wh", 0), ("kWh", 3), ("MWh", 6)].into_iter();
-    let wh = units.find_map(|(unit, digits)| i64::try_from(scaled(text, unit, digits)?).ok());
-    wh.ok_or_else(|| {
+    quantity::energy(text).map_err(|_| {
         format!("invalid energy `{text}`; expected whole watt-hours, such as `600 Wh` or `4.8 kWh`")
     })
 }

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-use super::amounts::{read_energy, read_signed};
+use super::amounts::read_energy;
 use super::{Change, ChangeKind, Delivery, EPOCH_INTERVAL_MS, FINAL_CHECKS_METER, Meter, Ppa, Trade, names};
 use crate::faults::duration::{DurationText, duration, read_duration};
 
@@ -281,10 +281,10 @@ fn read_ppa_energy(value: &Value) -> Result<i64, String> {
 
 fn read_price(value: &Value) -> Result<i64, String> {
     let text = value.as_str().unwrap_or_default();
-    match read_signed(text.strip_suffix("/kWh").unwrap_or(text), "ct", 4) {
-        Some(price) if price.abs() <= MAX_PRICE => Ok(price),
+    match server::base::quantity::price(text) {
+        Ok(price) if (-MAX_PRICE..=MAX_PRICE).contains(&price) => Ok(price),
         _ => Err(format!(
-            "`price` is {value}; expected up to 10000 cents per kWh, such as \"20ct\" or \"7.5ct\""
+            "`price` is {value}; expected up to 10000 cents per kWh, such as \"20ct\" or \"200EUR/MWh\""
         )),
     }
 }

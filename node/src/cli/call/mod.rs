@@ -6,7 +6,7 @@ mod labels;
 mod numbers;
 mod pipe;
 mod surprises;
-pub(super) mod units;
+mod units;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};

@@ -2,88 +2,39 @@
 //!
 //! A parameter's declared unit decides what it accepts. Plain numbers and `key:=JSON` are never changed, and words are left to the node.
 
-use ledger::base::units::round_decimal;
 use protocol::input::Json;
 use protocol::input::epochs::{DayEdge, dated};
 use protocol::spec::{Param, Unit};
 use protocol::{request, schema};
 
 use crate::cli::support::epoch_clock::{EpochClock, LAST};
+use server::base::quantity::{Quantity, QuantityError};
 
-/// The units in which a quantity may be written.
-struct Quantity {
-    /// Each unit, with the power of ten that converts it to `base`.
-    units: &'static [(&'static str, usize)],
-    base: &'static str,
-    expected: &'static str,
-}
-
-const ENERGY: Quantity = Quantity {
-    units: &[("Wh", 0), ("wh", 0), ("kWh", 3), ("kwh", 3), ("MWh", 6)],
-    base: "watt-hours",
-    expected: "an energy in Wh, kWh or MWh, such as 1.5kWh",
-};
-const ANNUAL_ENERGY: Quantity = Quantity {
-    units: &[("kWh", 0), ("kwh", 0), ("MWh", 3)],
-    base: "kilowatt-hours",
-    expected: "a year's energy in kWh or MWh, such as 3500kWh",
-};
-const PRICE: Quantity = Quantity {
-    units: &[("ct", 4), ("ct/kWh", 4), ("ct/kwh", 4)],
-    base: "millionths of the currency per kWh",
-    expected: "a price in cents per kWh, such as 20ct",
-};
 const EPOCH: &str = "an epoch's number, `last` for the last one that has ended, or a time such as 2026-12-01T12:00+01:00 (UTC without an offset)";
 
-impl Quantity {
-    fn of(unit: Unit) -> Option<Quantity> {
-        match unit {
-            Unit::Energy => Some(ENERGY),
-            Unit::AnnualEnergy => Some(ANNUAL_ENERGY),
-            Unit::Price => Some(PRICE),
-            _ => None,
-        }
-    }
-
-    fn describe(&self) -> String {
-        format!("{}; a plain number is in {}", self.expected, self.base)
-    }
-
-    /// Reads a number with its unit. `form` describes what the caller accepts.
-    fn parse(&self, text: &str, form: &str) -> Result<i64, String> {
-        let expected = || format!("expected {form}");
-        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, '+' | '-' | '.'));
-        let number = &text[..text.len() - unit.len()];
-        let known = self.units.iter().find(|(name, _)| *name == unit.trim());
-        let &(_, power) = known.ok_or_else(expected)?;
-        let value = round_decimal(&format!("{number}e{power}")).map_err(|_| expected())?;
-        let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
-        match decimals.trim_end_matches('0').len() <= power {
-            true => Ok(value),
-            false => Err(format!("expected a whole number of {}", self.base)),
-        }
+fn quantity_of(unit: Unit) -> Option<Quantity> {
+    match unit {
+        Unit::Energy => Some(Quantity::Energy),
+        Unit::AnnualEnergy => Some(Quantity::AnnualEnergy),
+        Unit::Price => Some(Quantity::Price),
+        _ => None,
     }
 }
 
-/// Reads a contract's energy, which must have a unit, as watt-hours.
-pub(in crate::cli) fn energy(text: &str) -> Result<i64, String> {
-    match ENERGY.parse(text.trim(), ENERGY.expected)? {
-        ..0 => Err("expected an energy without a minus sign".to_owned()),
-        energy => Ok(energy),
-    }
-}
-
-/// Reads a price, which must have a unit, as millionths of the currency per kWh.
-pub(in crate::cli) fn price(text: &str) -> Result<i64, String> {
-    PRICE.parse(text.trim(), PRICE.expected)
+fn form(quantity: Quantity) -> String {
+    format!(
+        "{}; a plain number is in {}",
+        quantity.form(),
+        quantity.base_unit()
+    )
 }
 
 /// The placeholder for a value of this unit in the help, and how to write such a value.
 pub(super) fn describe(unit: Unit) -> Option<(&'static str, String)> {
     match unit {
         Unit::Epoch => Some(("EPOCH", EPOCH.to_owned())),
-        Unit::Price => Some(("PRICE", PRICE.describe())),
-        _ => Some(("ENERGY", Quantity::of(unit)?.describe())),
+        Unit::Price => Some(("PRICE", form(Quantity::Price))),
+        _ => Some(("ENERGY", form(quantity_of(unit)?))),
     }
 }
 
@@ -148,10 +99,15 @@ pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) 
             false => format!("{name}={epoch}"),
         });
     }
-    Ok(match param.unit.and_then(Quantity::of) {
-        Some(quantity) => format!("{name}={}", quantity.parse(text, &quantity.describe())?),
-        None => parameter.to_owned(),
-    })
+
+    let Some(quantity) = param.unit.and_then(quantity_of) else {
+        return Ok(parameter.to_owned());
+    };
+    match quantity.parse(text) {
+        Ok(value) => Ok(format!("{name}={value}")),
+        Err(QuantityError::Malformed(_)) => Err(format!("expected {}", form(quantity))),
+        Err(error) => Err(error.to_string()),
+    }
 }
 
 #[cfg(test)]
@@ -180,6 +136,7 @@ mod tests {
             (SET, "drawn=7Wh", "drawn=7"),
             (ADD, "energy_total=2MWh", "energy_total=2000000"),
             (ADD, "price=20ct", "price=200000"),
+            (ADD, "price=200EUR/MWh", "price=200000"),
             (ADD, "price=-8.29ct/kWh", "price=-82900"),
             ("demometer.populate24h", "kwha=3.5MWh", "kwha=3500"),
             (SET, "epoch=last", "epoch=99"),
@@ -241,7 +198,7 @@ mod tests {
             let number: String = (0..length)
                 .map(|_| PIECES[(random.next_u64() % 10) as usize])
                 .collect();
-            if let Ok(wh) = ENERGY.parse(&format!("{number}kWh"), "") {
+            if let Ok(wh) = Quantity::Energy.parse(&format!("{number}kWh")) {
                 let kwh: f64 = number.parse().expect("only numbers are accepted");
                 assert!((kwh * 1000.0 - wh as f64).abs() < 0.01, "{number}");
                 accepted += 1;

@@ -9,15 +9,15 @@ use protocol::response::books::contract::{Offer, WrittenContract};
 use protocol::response::books::ppa::{Ppa, Version};
 
 use super::conflicts::{self, Effect};
-use super::figures::{self, Limit};
+use super::figures::Limit;
 use super::session::{Options, Session};
 use super::waiting::{Kind, NewPpa, Request};
 use super::wording::{self, cents, how_to_replace, kwh, say};
 use super::{place, resealing};
-use crate::cli::call::units;
 use crate::cli::support::ppas;
 use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, text};
+use server::base::quantity;
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.
 ///
@@ -37,13 +37,13 @@ pub(super) struct Add {
     #[arg(long, value_parser = Limit::parse, allow_hyphen_values = true)]
     energy: Limit,
     /// The price, such as 20ct (per kWh) or 200EUR/MWh.
-    #[arg(long, value_parser = figures::price, allow_hyphen_values = true)]
+    #[arg(long, value_parser = quantity::price, allow_hyphen_values = true)]
     price: i64,
     /// matched: what the seller has and the buyer needs. firm: always the full energy. as_available: what the seller has.
     #[arg(long, default_value = "matched", value_parser = ["matched", "firm", "as_available"])]
     delivery: String,
     /// The most that it delivers in its lifetime, such as 900kWh.
-    #[arg(long, value_name = "ENERGY", value_parser = units::energy, allow_hyphen_values = true)]
+    #[arg(long, value_name = "ENERGY", value_parser = quantity::energy, allow_hyphen_values = true)]
     total: Option<i64>,
     /// Its last day or epoch, or the time at which it ends. It can't be extended later.
     #[arg(long, value_name = "WHEN")]

@@ -10,13 +10,14 @@ use protocol::response::books::ppa::{Ppa, Version};
 use protocol::response::books::write::Pending;
 
 use super::conflicts::{self, Effect};
-use super::figures::{self, Limit};
+use super::figures::Limit;
 use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{cents, kwh, say};
 use super::{resealing, rivals};
 use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, text};
+use server::base::quantity;
 use server::client::ApiResponse;
 
 /// The length of an id, in characters.
@@ -37,7 +38,7 @@ pub(super) struct Change {
     /// The PPA.
     id: String,
     /// The new price, such as 22ct (per kWh) or 220EUR/MWh.
-    #[arg(long, group = "figures", value_parser = figures::price, allow_hyphen_values = true)]
+    #[arg(long, group = "figures", value_parser = quantity::price, allow_hyphen_values = true)]
     price: Option<i64>,
     /// The most that it delivers in each epoch, such as 4kWh, or a power such as 16kW.
     #[arg(long, group = "figures", value_parser = Limit::parse, allow_hyphen_values = true)]

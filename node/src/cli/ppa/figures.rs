@@ -1,10 +1,7 @@
-//! Reads a price and the limit of an epoch in the units that contracts use. No I/O.
-
-use billing::currency;
-use ledger::base::units::round_decimal;
+//! Reads the limit of an epoch, which is an energy or a power. No I/O.
 
 use crate::cli::Failure;
-use crate::cli::call::units;
+use server::base::quantity::{self, Quantity, QuantityError};
 
 const HOUR_MS: i128 = 3_600_000;
 
@@ -17,19 +14,11 @@ pub(super) enum Limit {
 
 impl Limit {
     pub(super) fn parse(text: &str) -> Result<Limit, String> {
-        let (number, unit) = split_unit(text);
-        let places = match unit {
-            "W" => 0,
-            "kW" | "kw" => 3,
-            "MW" => 6,
-            _ => {
-                let energy = units::energy(text).map_err(|why| format!("{why}, or a power such as 10kW"))?;
-                return Ok(Limit::WattHours(energy));
-            }
-        };
-
-        match shifted(number, places) {
-            Some(watts @ 0..) => Ok(Limit::Watts(watts)),
+        match Quantity::Power.parse(text) {
+            Ok(watts @ 0..) => Ok(Limit::Watts(watts)),
+            Err(QuantityError::Malformed(power)) => quantity::energy(text)
+                .map(Limit::WattHours)
+                .map_err(|why| format!("{why}, or {}", power.form())),
             _ => Err("expected a power in whole watts and without a minus sign, such as 10kW".to_owned()),
         }
     }
@@ -51,42 +40,13 @@ impl Limit {
     }
 }
 
-/// Reads a price as millionths of the currency per kWh. The ledger names no currency, so any code stands for the parties' own.
-pub(super) fn price(text: &str) -> Result<i64, String> {
-    let (number, unit) = split_unit(text);
-    let in_currency = unit
-        .split_once('/')
-        .filter(|(code, _)| currency::code(code).is_some());
-    let places = match in_currency {
-        Some((_, "MWh")) => 3,
-        Some((_, "kWh" | "kwh")) => 6,
-        _ => return units::price(text).map_err(|why| format!("{why}, or a price such as 120EUR/MWh")),
-    };
-
-    shifted(number, places)
-        .ok_or_else(|| format!("expected a number with at most {places} decimals before {unit}"))
-}
-
-fn split_unit(text: &str) -> (&str, &str) {
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    (number.trim(), unit.trim())
-}
-
-/// Moves the decimal point to the right. `None` unless that gives a whole number.
-fn shifted(number: &str, places: usize) -> Option<i64> {
-    let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
-    if decimals.trim_end_matches('0').len() > places {
-        return None;
-    }
-    round_decimal(&format!("{number}e{places}")).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use rand_xoshiro::SplitMix64;
     use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 
     use super::*;
+    use server::base::quantity::price;
 
     #[test]
     fn a_price_is_the_same_in_every_unit() {

@@ -1,7 +1,9 @@
-//! Configuration, the interfaces to the environment, the stream protocol and console output.
+//! Configuration, the interfaces to the environment, the stream protocol, and what the commands read and print.
 
 pub mod config;
 pub mod output;
+#[doc(hidden)]
+pub mod quantity;
 pub mod seams;
 
 pub(crate) use gridseal_client::https;

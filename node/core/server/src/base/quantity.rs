@@ -1,0 +1,104 @@
+//! Reads figures with a unit, such as `1.5kWh` and `200EUR/MWh`, for all commands and for scenarios. Nothing is rounded.
+
+use billing::currency;
+use ledger::base::units::round_decimal;
+
+/// A kind of figure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Quantity {
+    /// Read as watt-hours.
+    Energy,
+    /// Read as kilowatt-hours.
+    AnnualEnergy,
+    /// Read as watts.
+    Power,
+    /// Read as millionths of the currency per kWh.
+    Price,
+}
+
+/// Why a text isn't the expected figure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum QuantityError {
+    /// It isn't a number with one of the quantity's units.
+    #[error("expected {}", .0.form())]
+    Malformed(Quantity),
+    /// It has more decimals than can be stored.
+    #[error("expected a whole number of {}", .0.base_unit())]
+    Fractional(Quantity),
+    /// It must not be negative.
+    #[error("expected an energy without a minus sign")]
+    NegativeEnergy,
+}
+
+impl Quantity {
+    /// How users write it.
+    pub fn form(self) -> &'static str {
+        match self {
+            Self::Energy => "an energy in Wh, kWh or MWh, such as 1.5kWh",
+            Self::AnnualEnergy => "a year's energy in kWh or MWh, such as 3500kWh",
+            Self::Power => "a power such as 10kW",
+            Self::Price => "a price in cents per kWh, such as 20ct, or with a currency, such as 200EUR/MWh",
+        }
+    }
+
+    /// The unit of the result of [`Quantity::parse`].
+    pub fn base_unit(self) -> &'static str {
+        match self {
+            Self::Energy => "watt-hours",
+            Self::AnnualEnergy => "kilowatt-hours",
+            Self::Power => "watts",
+            Self::Price => "millionths of the currency per kWh",
+        }
+    }
+
+    /// Reads a decimal number, which may have a sign, and its unit.
+    pub fn parse(self, text: &str) -> Result<i64, QuantityError> {
+        let malformed = QuantityError::Malformed(self);
+        let (number, unit) = text.split_at(text.find(char::is_alphabetic).ok_or(malformed)?);
+        let number = number.trim();
+        let exponent = self.exponent(unit.trim()).ok_or(malformed)?;
+        let value = round_decimal(&format!("{number}e{exponent}")).map_err(|_| malformed)?;
+
+        let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
+        if decimals.trim_end_matches('0').len() > exponent {
+            return Err(QuantityError::Fractional(self));
+        }
+        Ok(value)
+    }
+
+    /// The power of ten that converts a unit to the base unit. Case matters, because `mWh` isn't `MWh`.
+    fn exponent(self, unit: &str) -> Option<usize> {
+        match (self, unit) {
+            (Self::Energy, "Wh" | "wh") | (Self::AnnualEnergy, "kWh" | "kwh") | (Self::Power, "W") => Some(0),
+            (Self::Energy, "kWh" | "kwh") | (Self::AnnualEnergy, "MWh") | (Self::Power, "kW" | "kw") => {
+                Some(3)
+            }
+            (Self::Energy, "MWh") | (Self::Power, "MW") => Some(6),
+            (Self::Price, "ct" | "ct/kWh" | "ct/kwh") => Some(4),
+            (Self::Price, _) => {
+                // The ledger names no currency, so any code stands for the parties' own.
+                let (code, energy) = unit.split_once('/')?;
+                currency::code(code)?;
+                match energy {
+                    "MWh" => Some(3),
+                    "kWh" | "kwh" => Some(6),
+                    _ => None,
+                }
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Reads an energy that can't be negative, as watt-hours.
+pub fn energy(text: &str) -> Result<i64, QuantityError> {
+    match Quantity::Energy.parse(text)? {
+        ..0 => Err(QuantityError::NegativeEnergy),
+        energy => Ok(energy),
+    }
+}
+
+/// Reads a price as millionths of the currency per kWh.
+pub fn price(text: &str) -> Result<i64, QuantityError> {
+    Quantity::Price.parse(text)
+}
