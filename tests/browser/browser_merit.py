@@ -130,10 +130,14 @@ def generated(page: Page, url: str, _folder: Path) -> None:
     for group in ("Oak 0123abcd", "Oak 4567cdef"):
         sell(url, f"{group} / agreement 1", f"{group} / A / fed in", f"{group} / B / drawn", 17, energy=2**40)
     seal(url, NOON + 3, **{"elm/sales/weir": -3000, "elm/member/mill": 2000})
+    # From March 2024 to September 2025.
+    sell(url, "expired", "shed", "kiosk", valid_from=1_900_000)
+    call(url, "contract/cancel", contractId="expired", valid_from=1_953_000)
     page.goto(f"{url}/#/contracts")
     expect(page.get_by_role("main")).to_contain_text("The study Oak has 2 contracts.The community elm has 1 contract.")
     rows = page.get_by_role("row")
     expect(rows.filter(has_text="bread")).to_be_visible()
+    expect(rows.filter(has_text="expired")).to_contain_text(re.compile("ended, valid from .*2024.* until .*2025"))
     expect(rows.filter(has_text=re.compile("elm|Oak"))).to_have_count(0)
 
     page.get_by_role("link", name="Show all contracts").click()

@@ -26,13 +26,21 @@ export const termsOf = contract => ({ ...contract, balanced: undefined })
 /** The most Wh that a contract delivers in an epoch. */
 export const limitOf = contract => Math.min(contract.energy, contract.load_max ?? Infinity)
 
+/** A contract's status, and the time for which it holds. Only `contract.history` tells from when it is cancelled. */
+function validity({ status, valid_from: first, valid_until: last, cancelled_from: cancelled }, ms) {
+  const end = Math.min(cancelled ?? Infinity, (last ?? Infinity) + 1)
+  if (end <= (first ?? 0) || (status === 'cancelled' && cancelled === undefined)) return 'cancelled'
+
+  const state = status === 'cancelled' ? 'ended' : status
+  const dates = [first > 0 && `from ${moment(first * ms, ms)}`, end < Infinity && `until ${moment(end * ms, ms)}`].filter(Boolean)
+  return dates.length > 0 ? `${state}, valid ${dates.join(' ')}` : state
+}
+
 export function contractTable(contracts, ms) {
-  const validity = ({ status, valid_from: first, valid_until: last }) =>
-    [status, first > 0 && `from ${moment(first * ms, ms)}`, last !== null && `until ${moment((last + 1) * ms, ms)}`].filter(Boolean).join(' ')
   return table(['contract', 'seller → buyer', 'status', '#limit per epoch', '#ct/kWh'], contracts.map(one => [
     one.contractId,
     one.direction === 'to' ? flow(one.assetId, one.partnerId) : flow(one.partnerId, one.assetId),
-    validity(one),
+    validity(one, ms),
     hasLimit(one) ? energy(limitOf(one)) : 'no limit',
     hasPrice(one) ? (one.price / CENT).toLocaleString(undefined, { minimumFractionDigits: 1, maximumFractionDigits: 4 }) : '–',
   ]))
@@ -63,7 +71,7 @@ async function readOwn(wanted) {
   const counts = new Map()
   let isComplete = false
   for (let offset = 0; !isComplete && own.length < wanted && offset < MAX_SEARCHED; offset += BATCH) {
-    const batch = await read('contract.list', { offset, limit: BATCH })
+    const batch = await read('contract.history', { offset, limit: BATCH })
     for (const contract of batch) {
       const origin = originOf(contract)
       if (origin) counts.set(origin, (counts.get(origin) ?? 0) + 1)
@@ -97,7 +105,7 @@ export async function contracts(offset = 0, which = 'own') {
   const drawTable = shown => contractTable(shown, ms)
   if (which !== 'all') return ownContracts(Number(offset), drawTable)
 
-  const found = await read('contract.list', { offset, limit: PAGE + 1 })
+  const found = await read('contract.history', { offset, limit: PAGE + 1 })
   const about = `${ABOUT_CONTRACTS} Where no price is shown, the community file has it.`
   return listView('Contracts', about, Number(offset), found.map(termsOf), drawTable, { suffix: '/all' })
 }
