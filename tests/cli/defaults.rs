@@ -37,6 +37,11 @@ fn founding_names_what_is_fixed_and_warns_of_each_default() {
                     .all(|part| said.contains(part)),
                 "{said}"
             );
+            assert_eq!(
+                said.contains("never import meter files"),
+                epoch.is_empty(),
+                "{said}"
+            );
             let warned =
                 ["epoch_ms", "development"].map(|key| said.contains(&format!("doesn't state {key}")));
             assert_eq!(warned, [epoch.is_empty(), development.starts_with('#')], "{said}");

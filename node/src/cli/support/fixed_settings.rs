@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use ledger::Genesis;
+use meters::EPOCH_SECONDS;
 
 use super::local_nodes;
 use server::base::config::Cluster;
@@ -63,8 +64,14 @@ pub(in crate::cli) fn notice(genesis: &Genesis) -> String {
         true => "keeps its whole log for audits",
         false => "keeps no log for audits",
     };
+    let import = if genesis.epoch_ms == EPOCH_SECONDS.unsigned_abs() * 1_000 {
+        ""
+    } else {
+        " The cluster can therefore never import meter files, which needs epochs of 15 minutes even for hourly values."
+    };
+
     format!(
-        "These settings of the new cluster can't be changed later:\n  An epoch lasts {}.\n  It is a {kind}.\n  It {log}.",
+        "These settings of the new cluster can't be changed later:\n  An epoch lasts {}.{import}\n  It is a {kind}.\n  It {log}.",
         duration(genesis.epoch_ms)
     )
 }
