@@ -131,7 +131,27 @@ fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
 
     says(&place, "keys init", 0, &[]);
     let warning = "For that cluster, add --data trial";
-    says(&place, "audit", 2, &[warning, "data/genesis.json"]);
+    for command in ["audit", "log"] {
+        says(
+            &place,
+            command,
+            2,
+            &["Using trial/genesis.json", "gridseal: trial/genesis.json"],
+        );
+        for option in [
+            "--data data",
+            "--cluster cluster.toml",
+            "--genesis data/genesis.json",
+            "--from friday",
+        ] {
+            says(
+                &place,
+                &format!("{command} {option}"),
+                2,
+                &["gridseal: data/genesis.json"],
+            );
+        }
+    }
     for line in ["keys show", "keys new --id 2", "keys renew --id 1"] {
         says(&place, line, 0, &[warning]);
         let said = says(&place, &format!("{line} --data ./data"), 0, &[]);

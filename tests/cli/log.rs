@@ -234,3 +234,19 @@ fn a_cluster_without_a_log_gets_an_explanation() {
         &["doesn't keep its log", "--keep-log"],
     );
 }
+
+#[test]
+fn requests_that_made_no_seal_are_shown_only_on_demand() {
+    let cluster = start_keeping_log(Plan::nodes(1));
+    trade(&cluster);
+    run(&cluster, "seal --from 2020-01-01 --to 2020-01-01T06:00");
+
+    let shown = log(&cluster, &[]);
+    assert!(
+        shown.contains("Made 2 seals") && !shown.contains("Made no seal"),
+        "{shown}"
+    );
+    for option in ["--all", "--json"] {
+        assert!(log(&cluster, &[option]).contains("Made no seal"));
+    }
+}

@@ -37,8 +37,12 @@ pub(in crate::cli) struct Source {
     /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
     #[arg(long, value_name = "URL")]
     node: Vec<String>,
-    #[command(flatten)]
-    place: ClusterPaths,
+    /// The cluster file that names the nodes.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    /// The directory with genesis.json; by default that of the `gridseal up` that runs here, else data.
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
     #[command(flatten)]
     credentials: client::Credentials,
     #[command(flatten)]
@@ -48,11 +52,7 @@ pub(in crate::cli) struct Source {
 impl Source {
     /// Starts a replay at the trusted genesis.
     pub(in crate::cli) fn open(&mut self) -> Result<Reader, Failure> {
-        if self.credentials.genesis.is_none() && self.node.is_empty() {
-            cluster_file::follow_up(&mut self.place);
-        }
-        let named = self.credentials.genesis.clone();
-        let path = named.unwrap_or_else(|| identity::genesis_path(&self.place.data));
+        let path = self.choose_genesis();
         if !path.exists() {
             return Err(at(&path)(
                 "no such file; name the genesis that you trust with --genesis",
@@ -77,8 +77,39 @@ impl Source {
         })
     }
 
+    /// The genesis to trust. It is always a file, because a node's own word for it would prove nothing.
+    fn choose_genesis(&mut self) -> PathBuf {
+        if let Some(file) = &self.credentials.genesis {
+            return file.clone();
+        }
+        if let Some(data) = &self.data {
+            return identity::genesis_path(data);
+        }
+
+        let mut place = ClusterPaths {
+            cluster: self.cluster.clone(),
+            data: cluster_file::DATA.into(),
+        };
+        if self.from.is_some() {
+            cluster_file::follow_up(&mut place);
+        } else if self.cluster.is_none()
+            && self.node.is_empty()
+            && let Some(data) = cluster_file::other_data(&place.data)
+        {
+            let file = identity::genesis_path(&data);
+            text::note(&format!(
+                "Using {}, the genesis of the cluster that runs here.",
+                file.display()
+            ));
+            // A key would otherwise sign its reads for the cluster in the default directory.
+            self.credentials.genesis = Some(file.clone());
+            return file;
+        }
+        identity::genesis_path(&place.data)
+    }
+
     pub(in crate::cli) async fn connect(&self) -> Result<Client, Failure> {
-        let nodes = client::addresses(&self.node, self.place.cluster.as_deref())?;
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, PATIENCE)?;
         Ok(client.with_response_limit(MAX_RESPONSE_BYTES))

@@ -18,6 +18,11 @@ impl<'a> Effects<'a> {
         (!self.result.duplicate).then_some(&self.result.outcome)
     }
 
+    /// Whether it asked to seal an epoch in which there was nothing to seal.
+    pub(super) fn is_empty_seal(&self) -> bool {
+        matches!(&self.result.outcome, Outcome::EpochSealed { seals, held, .. } if seals.is_empty() && held.is_empty())
+    }
+
     pub(super) fn seals(&self) -> Vec<&'a Sealed> {
         let made = match self.outcome() {
             Some(Outcome::Sealed { seal, .. }) => vec![seal],

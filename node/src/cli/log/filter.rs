@@ -20,7 +20,7 @@ pub(super) struct Filter {
     /// Only actions that name a version of this PPA, or change what it has delivered.
     #[arg(long, value_name = "ID", value_parser = id::<ContractId>)]
     ppa: Option<ContractId>,
-    /// Also show clock ticks, the nodes' signatures and checkpoints.
+    /// Also show clock ticks, the nodes' signatures, checkpoints, and requests to seal that made no seal.
     #[arg(long, conflicts_with_all = ["asset", "ppa"])]
     pub(super) all: bool,
 }

@@ -55,14 +55,17 @@ struct Request {
 pub(super) struct Narrator<'a> {
     filter: &'a Filter,
     calendar: &'a Calendar,
+    /// Sealing a month with few values makes thousands of these.
+    shows_empty_seals: bool,
     requests: BTreeMap<Digest, Request>,
 }
 
 impl<'a> Narrator<'a> {
-    pub(super) fn new(filter: &'a Filter, calendar: &'a Calendar) -> Narrator<'a> {
+    pub(super) fn new(filter: &'a Filter, calendar: &'a Calendar, shows_empty_seals: bool) -> Narrator<'a> {
         Narrator {
             filter,
             calendar,
+            shows_empty_seals,
             requests: BTreeMap::new(),
         }
     }
@@ -139,7 +142,9 @@ impl<'a> Narrator<'a> {
         } else {
             self.requests.remove(&digest);
         }
-        if !matches {
+
+        let is_hidden = effects.is_empty_seal() && request.is_none() && !self.shows_empty_seals;
+        if !matches || is_hidden {
             return None;
         }
 

@@ -69,7 +69,7 @@ impl Command {
             zone: self.zone,
             epoch_ms: reader.genesis.epoch_ms,
         };
-        let mut narrator = Narrator::new(&self.filter, &calendar);
+        let mut narrator = Narrator::new(&self.filter, &calendar, self.filter.all || self.json);
 
         let mut newest = VecDeque::new();
         let mut keep = |step: &Step<'_>| {

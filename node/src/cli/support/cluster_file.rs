@@ -14,7 +14,7 @@ use server::keys::identity;
 /// The cluster file in the current directory.
 pub(in crate::cli) const HERE: &str = "cluster.toml";
 /// The default data directory.
-const DATA: &str = "data";
+pub(in crate::cli) const DATA: &str = "data";
 
 /// Whether this process has read the file of a production cluster.
 static HAS_READ_PRODUCTION: AtomicBool = AtomicBool::new(false);
@@ -84,7 +84,7 @@ pub(in crate::cli) fn warn_of_other_data(data: &Path) {
 }
 
 /// The data directory of the `up` that runs here, if `data` is the default and another one.
-fn other_data(data: &Path) -> Option<PathBuf> {
+pub(in crate::cli) fn other_data(data: &Path) -> Option<PathBuf> {
     let other = running_up().filter(|_| data == Path::new(DATA))?.data;
     (other.canonicalize().ok() != data.canonicalize().ok()).then_some(other)
 }
