@@ -7,6 +7,7 @@ mod bill_diagnosis;
 mod bill_estimates;
 mod bill_idle;
 mod billing_checks;
+mod book;
 mod chaos;
 mod commands;
 mod community_changes;

@@ -26,6 +26,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("ppa", "Add, change, end, order and list PPAs"),
             ("call", "Call any action of the API, or list the actions"),
+            ("book", "Set what a meter drew or fed in during one epoch"),
             ("import", "Book the values of meter files"),
             ("forward", "Book the readings of live meters, from MQTT"),
             ("seal", "Seal the epochs of a period"),

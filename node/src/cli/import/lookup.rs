@@ -76,7 +76,7 @@ pub(super) struct Stored {
 
 impl Stored {
     /// Adds a statement's signed amounts to its label's total.
-    fn add(&mut self, label: &str, drawn: i64, co2: i64) {
+    pub(super) fn add(&mut self, label: &str, drawn: i64, co2: i64) {
         self.estimates.add(label, drawn);
         if let Some(mark) = FolderMark::parse(label, drawn) {
             for total in &mut self.totals {

@@ -2,6 +2,7 @@
 
 mod advice;
 mod approval;
+pub(super) mod book;
 mod booking;
 mod clear;
 pub(super) mod community;

@@ -8,7 +8,7 @@ use crate::cli::support::program_name::{as_called, quoted};
 use crate::cli::text;
 
 /// Reads the id of a PPA or an asset, in the form in which a node stores it.
-pub(super) fn id(text: &str) -> Result<String, String> {
+pub(in crate::cli) fn id(text: &str) -> Result<String, String> {
     let id = normalized(text).unwrap_or_else(|| text.to_owned());
     match id.parse::<ContractId>() {
         Ok(_) => Ok(id),

@@ -1,8 +1,10 @@
-//! The options that name a period, for `bill` and `seal`.
+//! The options that name a period, for `bill`, `seal` and `book`.
 
 use std::time::Duration;
 
 use clap::Args;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
 use protocol::request::balancing::Bill;
 
 use super::client::Connection;
@@ -19,7 +21,7 @@ const YEAR_2000_MS: u64 = 946_684_800_000;
 #[derive(Debug, Args)]
 pub(in crate::cli) struct PeriodOptions {
     /// A calendar month, such as 2026-11.
-    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present = "from")]
+    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present_any = ["from", "at"])]
     month: Option<String>,
     /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00). `last` is the newest epoch that
     /// has ended.
@@ -28,18 +30,27 @@ pub(in crate::cli) struct PeriodOptions {
     /// The last day or epoch, or the time at which the period ends; or `last`.
     #[arg(long, value_name = "WHEN", requires = "from")]
     to: Option<String>,
+    /// A single epoch: a time in it (2026-11-01T06:00), its number, or `last`.
+    #[arg(long, value_name = "WHEN", conflicts_with_all = ["month", "from", "to"])]
+    at: Option<String>,
     /// The time zone of the period, such as Europe/Berlin.
     #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
     zone: String,
 }
 
 impl PeriodOptions {
-    /// Replaces `last` by its number, so that the period stays the same while the command runs. It means the same as in `call`.
+    /// Replaces `last` and `--at` by numbers, so that the period stays the same while the command runs. `last` means the same as in `call`.
     pub(in crate::cli) async fn resolve_last(
         &mut self,
         connection: &Connection,
         patience: Duration,
     ) -> Result<(), Failure> {
+        if let Some(at) = self.at.take() {
+            let clock = EpochClock::fetch(&connection.connect(patience).await?).await?;
+            self.from = Some(single_epoch(&at, &self.zone, clock)?.first.get().to_string());
+            self.to.clone_from(&self.from);
+        }
+
         let edges = [&mut self.from, &mut self.to].into_iter().flatten();
         let edges: Vec<&mut String> = edges.filter(|edge| edge.trim() == LAST).collect();
         if edges.is_empty() {
@@ -68,6 +79,38 @@ impl PeriodOptions {
     }
 }
 
+/// The epoch that `--at` names. A time means the epoch that contains it, as in `call`.
+pub(in crate::cli) fn single_epoch(at: &str, zone: &str, clock: EpochClock) -> Result<Period, Failure> {
+    let at = at.trim();
+    let usage = |error| Failure::Usage(format!("--{error}"));
+    let malformed = || {
+        Failure::Usage(format!(
+            "--at {at}: expected one epoch, as a time (2026-11-01T06:00), a number or `last`"
+        ))
+    };
+
+    // A date without a time would silently stand for only the day's first epoch.
+    let is_time = at.contains(':') && (at.parse::<Timestamp>().is_ok() || at.parse::<DateTime>().is_ok());
+    let epoch = if is_time {
+        // With epochs of a millisecond, the edge is the time itself.
+        Period::parse_edge("at", at, zone, 1).map_err(usage)? / clock.epoch_ms
+    } else if at == LAST {
+        clock
+            .last()
+            .ok_or_else(|| Failure::Refused("no epoch has ended yet".to_owned()))?
+    } else {
+        at.parse().map_err(|_| malformed())?
+    };
+
+    let epoch = epoch.to_string();
+    Period::parse(None, (Some(&epoch), Some(&epoch)), zone, clock.epoch_ms).map_err(|error| {
+        match error.field {
+            "zone" => usage(error),
+            _ => malformed(),
+        }
+    })
+}
+
 /// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
 pub(in crate::cli) async fn warn_of_epoch_numbers(client: &Client, period: &Period, epoch_ms: u64) {
     let first = period.first.get();
@@ -82,8 +125,49 @@ pub(in crate::cli) async fn warn_of_epoch_numbers(client: &Client, period: &Peri
     {
         text::note(&format!(
             "warning: this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write \
-             a day as 2026-11-01, or use --month 2026-11",
+             a time as 2026-11-01T06:00, a day as 2026-11-01, or a month as --month 2026-11",
             clock.show(first)
         ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn at_names_exactly_one_epoch_or_is_refused() {
+        const NOON: u64 = 1_943_088;
+        let clock = EpochClock {
+            epoch_ms: 900_000,
+            now: (NOON + 2) * 900_000 - 1,
+        };
+        let epochs = |at| single_epoch(at, "Europe/Berlin", clock).map(|period| period.range());
+
+        for at in [
+            "2025-06-01T14:00",
+            "2025-06-01 14:14:59",
+            "2025-06-01T12:07Z",
+            "2025-06-01T13:00+01:00",
+            "1943088",
+            "last",
+        ] {
+            assert_eq!(epochs(at), Ok(NOON..NOON + 1), "{at}");
+        }
+        for at in [
+            "",
+            "2025-06-01",
+            "20250601",
+            "12:00",
+            "1748779200",
+            "1969-01-01T00:00",
+            "2025-10-26T02:30",
+            "2025-03-30T02:30",
+        ] {
+            assert!(
+                matches!(epochs(at), Err(Failure::Usage(why)) if why.starts_with("--at")),
+                "{at}"
+            );
+        }
     }
 }

@@ -1,0 +1,168 @@
+//! `gridseal book`: sets one meter value. Like an import, it first reads what the ledger has, so that no energy counts twice.
+
+mod plan;
+
+use std::iter::once;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+use ledger::model::flow::Flow as MarkedFlow;
+use meters::Flow;
+use protocol::request::balancing::{SetSettlement, SetSettlements};
+use protocol::request::cluster;
+use protocol::response::books::write::SetMany;
+
+use self::plan::{Plan, Value};
+use super::lookup::{Lookup, new_meters};
+use super::seal_right;
+use super::window::Window;
+use crate::cli::ppa::wording;
+use crate::cli::support::epoch_clock::EpochClock;
+use crate::cli::support::program_name::quoted;
+use crate::cli::support::{client, period, sealing};
+use crate::cli::{Failure, text};
+use server::base::quantity;
+use server::client::{ApiRequest, Client};
+use server::outln;
+
+/// How long a request is retried.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Set what a meter drew or fed in during one epoch.
+///
+/// The value replaces the meter's earlier one for that epoch and direction, whoever booked that, and keeps its CO2 per kWh. The other
+/// direction stays as it is. If there are several values, such as one for each tariff, the command refuses with exit code 1 until you
+/// name one with --label.
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("energy").required(true))]
+pub(in crate::cli) struct Book {
+    /// The meter.
+    #[arg(value_parser = wording::id)]
+    meter: String,
+    /// The energy that it drew, with a unit, such as 0.6kWh.
+    #[arg(long, group = "energy", value_name = "ENERGY", value_parser = quantity::energy, allow_hyphen_values = true)]
+    drawn: Option<i64>,
+    /// The energy that it fed in, with a unit and without a minus sign.
+    #[arg(long, group = "energy", value_name = "ENERGY", value_parser = quantity::energy, allow_hyphen_values = true)]
+    fed_in: Option<i64>,
+    /// The epoch: a time in it (2026-11-01T06:00), its number, or `last` for the newest that has ended.
+    #[arg(long, value_name = "WHEN")]
+    at: String,
+    /// The time zone of --at, such as Europe/Berlin.
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
+    zone: String,
+    /// Set only the value under this label. Values under different labels add up.
+    #[arg(long)]
+    label: Option<String>,
+    /// Seal the epoch afterwards.
+    #[arg(long)]
+    seal: bool,
+    #[command(flatten)]
+    connection: client::Connection,
+}
+
+impl Book {
+    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
+        self.book().await.map_err(text::printable_failure)
+    }
+
+    async fn book(&self) -> Result<(), Failure> {
+        let client = self.connection.connect(PATIENCE).await?;
+        let clock = EpochClock::fetch(&client).await?;
+        let period = period::single_epoch(&self.at, &self.zone, clock)?;
+        let epoch = period.first.get();
+        let start = period
+            .clock(clock.epoch_ms)
+            .map_err(|error| Failure::Usage(format!("--{error}")))?
+            .show(epoch);
+
+        let has_ended = epoch < clock.current();
+        if self.seal && !has_ended {
+            return Err(Failure::Refused(format!(
+                "nothing was booked, because the epoch from {start} hasn't ended and can't be sealed. Check --at and --zone, or leave out --seal"
+            )));
+        }
+        let seals = self.seal && seal_right::check(&client).await?;
+        period::warn_of_epoch_numbers(&client, &period, clock.epoch_ms).await;
+
+        let is_new = !new_meters(&client, once(&*self.meter)).await?.is_empty();
+        let window = Window::of_zeros(&self.meter, once(epoch));
+        let lookup = Lookup::new(&client, &window).await?;
+        let stored = lookup
+            .totals(&window.entries)
+            .await?
+            .into_values()
+            .next()
+            .unwrap_or_default();
+        let plan = Plan::new(self.value(), self.label.as_deref(), &stored)?;
+        let result = self.send(&client, epoch, &plan).await?;
+
+        let mut sentences = vec![format!(
+            "Booked {} by {} at {start}.",
+            plan.value.describe(),
+            quoted(&self.meter)
+        )];
+        sentences.extend(plan.effects());
+        if is_new {
+            sentences.push("The meter is new, and has no PPA.".to_owned());
+        }
+        if !has_ended {
+            sentences.push("This epoch hasn't ended yet.".to_owned());
+        }
+
+        // Sealing an unchanged epoch again could move a capped pool's shares.
+        let mut sealed = Ok(Vec::new());
+        if seals && (result.booked > 0 || !lookup.up_to_date.contains(&epoch)) {
+            sealed = sealing::seal_epochs(&client, 0, &[epoch], &client::random_key()?).await;
+        }
+        if seals && sealed.is_ok() {
+            sentences.push("The epoch is sealed.".to_owned());
+        }
+
+        // The value is booked even if sealing has failed.
+        outln!("{}", text::printable(&sentences.join(" ")));
+        sealed.map(drop)
+    }
+
+    fn value(&self) -> Value {
+        Value {
+            flow: if self.drawn.is_some() {
+                Flow::Drawn
+            } else {
+                Flow::FedIn
+            },
+            watt_hours: self.drawn.or(self.fed_in).unwrap_or_default(),
+        }
+    }
+
+    async fn send(&self, client: &Client, epoch: u64, plan: &Plan<'_>) -> Result<SetMany, Failure> {
+        let mut total = SetSettlement::new(&self.meter, epoch, plan.value.drawn(), plan.label);
+        total.co2eq = plan.co2();
+
+        // As in an import, this keeps later register readings from booking the same energy. A correction changes nothing about that,
+        // and a label of the user's may stand for other energy.
+        let is_own_flow = plan.replaced.is_none() && self.label.is_none();
+        if is_own_flow && client.fetch(0, &cluster::Status::new()).await?.rules_in_force() >= 5 {
+            let flow = match plan.value.flow {
+                Flow::Drawn => MarkedFlow::Drawn,
+                Flow::FedIn => MarkedFlow::FedIn,
+            };
+            total.flow = Some(flow.as_str().to_owned());
+        }
+
+        let marks = plan
+            .marks()
+            .into_iter()
+            .map(|mark| SetSettlement::new(&self.meter, epoch, 0, &mark));
+        let request = ApiRequest::of(&SetSettlements(once(total).chain(marks).collect()))
+            .with_key(client::random_key()?);
+        let response = client.call(0, &request).await?;
+        if response.code() == "covered_by_readings" {
+            return Err(Failure::Refused(
+                "nothing was booked, because the meter's register readings cover this epoch. To replace their value, add --label \
+                 virtual_1, or virtual_2 from 22:00 to 06:00 UTC".to_owned(),
+            ));
+        }
+        Ok(response.parse_done(&request.action)?)
+    }
+}

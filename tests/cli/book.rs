@@ -1,0 +1,116 @@
+//! `gridseal book` beside the other sources of meter values, and `--at`.
+
+use serde_json::json;
+
+use super::ppa::says;
+use crate::common::{Cluster, Plan};
+
+const NOON: &str = "--at 2025-06-01T12:00";
+const EPOCH: u64 = 1_943_088;
+
+/// The sum of a meter's values at noon, in watt-hours drawn.
+fn net(cluster: &Cluster, meter: &str) -> i64 {
+    let metered = cluster.ok(
+        1,
+        "balancing.metered",
+        &json!({"assets": [meter], "epochs": [EPOCH]}),
+    );
+    let statements = metered[0]["statements"].as_array().expect("statements");
+    statements
+        .iter()
+        .map(|statement| statement["drawn"].as_i64().expect("an energy"))
+        .sum()
+}
+
+#[track_caller]
+fn book(cluster: &Cluster, words: &str, code: i32, expected: &str) {
+    says(cluster, &format!("book {words} {NOON}"), code, expected);
+}
+
+#[test]
+fn a_value_counts_once_before_and_after_an_import() {
+    let cluster = Plan::nodes(1).start();
+    for (meter, option, heading, sign) in [
+        ("ann", "--drawn", "Verbrauch", 1),
+        ("roof", "--fed-in", "production", -1),
+    ] {
+        let file = format!("start,{heading} (kWh)\n2025-06-01 12:00,0.4\n2025-06-01 12:15,0.5\n");
+        std::fs::write(cluster.path(&format!("{meter}.csv")), file).expect("a file");
+
+        book(
+            &cluster,
+            &format!("{meter} {option} 0.6kWh"),
+            0,
+            "The meter is new",
+        );
+        says(
+            &cluster,
+            &format!("import {meter}.csv --zone UTC"),
+            0,
+            "1 changed",
+        );
+        assert_eq!(net(&cluster, meter), sign * 400);
+
+        book(
+            &cluster,
+            &format!("{meter} {option} 0.7kWh"),
+            0,
+            "It replaces 0.4 kWh",
+        );
+        assert_eq!(net(&cluster, meter), sign * 700);
+    }
+
+    says(
+        &cluster,
+        "ppa add sun --seller roof --buyer ann --energy 5kWh --price 200EUR/MWh --from 2025-06-01",
+        0,
+        "20 ct",
+    );
+    book(&cluster, "ann --drawn 0.5kWh --seal", 0, "is sealed");
+    says(&cluster, &format!("seal --at {EPOCH}"), 0, "0 of 1 epochs");
+    says(
+        &cluster,
+        "bill ann --at 2025-06-01T14:10 --zone Europe/Berlin --wait",
+        0,
+        "0.100000",
+    );
+}
+
+#[test]
+fn another_clients_value_is_replaced_or_named_and_a_mistake_books_nothing() {
+    let cluster = Plan::nodes(1).start();
+    let set = |label: &str| {
+        cluster.ok(
+            1,
+            "balancing.setSettlement",
+            &json!({"meterId": "ann", "epoch": EPOCH, "drawn": 100, "label": label}),
+        );
+    };
+    set("drawn");
+    book(
+        &cluster,
+        "ann --drawn 1kWh",
+        0,
+        "replaces 0.1 kWh drawn under the label \"drawn\"",
+    );
+    set("pump");
+    book(&cluster, "ann --drawn 2kWh", 1, "--label");
+    book(
+        &cluster,
+        "ann --drawn 2kWh --label pump",
+        0,
+        "adds to 1 kWh drawn",
+    );
+    book(&cluster, "ann --fed-in 0.5kWh", 0, "also has 1 kWh drawn");
+
+    book(&cluster, "ann --fed-in 2", 2, "such as 1.5kWh");
+    book(&cluster, "ann --fed-in -2kWh", 2, "without a minus sign");
+    book(&cluster, "ann", 2, "--drawn");
+    says(
+        &cluster,
+        "book ann --drawn 1kWh --at 2150-01-01T00:00 --seal",
+        1,
+        "nothing was booked",
+    );
+    assert_eq!(net(&cluster, "ann"), 2500);
+}
