@@ -20,6 +20,7 @@ mod five_nodes;
 mod invoices;
 mod live;
 mod log;
+mod narration;
 mod ppa;
 mod ppa_offers;
 mod ppa_spot;

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
@@ -78,7 +78,7 @@ impl UpDirectory {
         self.start_with(more, File::create(self.path(ERRORS)).expect("a file").into())
     }
 
-    fn start_with(&self, more: &[&str], stderr: Stdio) -> UpProcess {
+    pub fn start_with(&self, more: &[&str], stderr: Stdio) -> UpProcess {
         let child = crate::common::program()
             .args(self.arguments(more))
             .stdin(Stdio::null())
@@ -90,7 +90,7 @@ impl UpDirectory {
     }
 
     /// The binary in this directory, with only the words of `line` as its arguments.
-    fn inside(&self, line: &str) -> Command {
+    pub fn inside(&self, line: &str) -> Command {
         let mut command = crate::common::program();
         command
             .args(line.split(' '))
@@ -161,7 +161,12 @@ impl UpProcess {
         std::thread::spawn(move || lines.for_each(drop));
     }
 
-    fn signal(&self, signal: Signal) {
+    /// Waits for it to exit.
+    pub fn exit_status(&mut self) -> ExitStatus {
+        eventually("it ends", SOON, || self.0.try_wait().expect("a child"))
+    }
+
+    pub fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.0), signal).expect("the signal is sent");
     }
 }
@@ -329,6 +334,41 @@ fn a_trade_of_a_house_of_the_street_leaves_the_demonstration_intact() {
 }
 
 #[test]
+fn a_second_start_books_nothing_and_no_start_repeats_the_lessons_rules() {
+    let place = UpDirectory::with_nodes(1);
+    let ask = |action: &str| Request::post(&place.api(1), action, &json!({})).outcome().ok();
+    let start = |more: &[&str]| {
+        let mut up = place.start(more);
+        up.until("Ctrl-C stops the nodes");
+        up
+    };
+    let epochs = || ask("balancing.epochs").as_array().map(Vec::len);
+    let lesson = || {
+        let (code, log) = place.run_inside("log --asset seller1");
+        assert!(code == 0 && log.contains("seller1"), "{log}");
+        log
+    };
+
+    let up = start(&["--demo-epochs", "1"]);
+    let first = lesson();
+    place.kill(up);
+
+    let up = start(&[]);
+    assert_eq!(epochs(), Some(2));
+    let live = Request::get(&place.api(1), "/api/live")
+        .send()
+        .expect("an answer");
+    assert_eq!(
+        live.body["state"], "off",
+        "live trading can continue the short demonstration"
+    );
+    place.kill(up);
+
+    let _up = start(&["--demo-epochs", "1"]);
+    assert_eq!(lesson(), first);
+}
+
+#[test]
 fn it_comes_up_again_without_a_node_that_was_removed() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);
@@ -462,7 +502,7 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
     assert!(code == 2 && error.contains("API of node 1"), "{code} {error}");
 
     running.signal(Signal::INT);
-    let status = eventually("it ends", SOON, || running.0.try_wait().expect("a child"));
+    let status = running.exit_status();
     assert!(status.success(), "{status}");
     assert!(place.nobody_answers());
     let logs: Vec<String> = (1..=3)

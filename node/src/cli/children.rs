@@ -5,6 +5,7 @@
 //!
 //! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two runs' logs exist.
 
+use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -43,16 +44,21 @@ pub(super) struct Children {
 }
 
 impl Children {
-    /// Starts all nodes.
-    pub(super) fn start(specs: Vec<NodeSpec>, faults: &FaultController) -> Result<Self, Failure> {
+    /// Starts all nodes, with these additional environment variables.
+    pub(super) fn start(
+        specs: Vec<NodeSpec>,
+        env: &[(String, OsString)],
+        faults: &FaultController,
+    ) -> Result<Self, Failure> {
         let (stop, stopped) = watch::channel(false);
         let (report, crash_loops) = mpsc::unbounded_channel();
         let mut watchers = JoinSet::new();
         for spec in specs {
             rotate_log(&spec.log).map_err(|error| broken(&spec, &error))?;
-            let running = spec.spawn(&[]).map_err(|error| broken(&spec, &error))?;
+            let running = spec.spawn(env).map_err(|error| broken(&spec, &error))?;
             watchers.spawn(keep_running(
                 spec,
+                env.to_vec(),
                 running,
                 faults.clone(),
                 stopped.clone(),
@@ -106,6 +112,7 @@ pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
 /// Restarts a node after each exit, with backoff, until a stop is requested.
 async fn keep_running(
     spec: NodeSpec,
+    env: Vec<(String, OsString)>,
     mut running: NodeProcess,
     faults: FaultController,
     mut stop: watch::Receiver<bool>,
@@ -117,6 +124,8 @@ async fn keep_running(
     loop {
         let started = Instant::now();
         let attending = faults.attend(
+            spec.id,
+            begun,
             running
                 .stdin
                 .take()
@@ -164,7 +173,7 @@ async fn keep_running(
             if begun == Process::RunsWrongly {
                 next.arguments.push("--wrong".into());
             }
-            match next.spawn(&[]) {
+            match next.spawn(&env) {
                 Ok(running) => break running,
                 Err(error) => {
                     exits += 1;

@@ -1,22 +1,33 @@
 //! Injected-fault state for `gridseal up`; each child's supervisor reads it, and nodes forward fault requests to it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use ledger::NodeId;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 use super::demo::live::LiveSwitch;
-use server::errln;
+use super::fault_wording::Faults;
 use server::fault_injection::{
     Delays, FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, json_line,
 };
 
 const DEFAULT_DELAY_MS: u64 = 50;
 const MAX_DELAY_MS: u64 = 60_000;
+/// How long a fault waits for the observer.
+const OBSERVATION: Duration = Duration::from_millis(500);
+
+/// Announces a fault command, which waits briefly until this is dropped.
+#[derive(Debug)]
+pub(in crate::cli) struct Imminent {
+    pub(in crate::cli) kind: FaultKind,
+    _release: oneshot::Sender<()>,
+}
 
 /// The desired state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,6 +61,7 @@ pub(in crate::cli) struct FaultController {
     broken: watch::Sender<FaultState>,
     /// Changed before `broken` notifies its receivers.
     delays: Arc<Mutex<Delays>>,
+    observer: Arc<Mutex<Option<mpsc::Sender<Imminent>>>>,
     /// Requests about live trading arrive on the same channel.
     pub(in crate::cli) live: LiveSwitch,
 }
@@ -60,7 +72,33 @@ impl FaultController {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
             delays: Arc::default(),
+            observer: Arc::default(),
             live: LiveSwitch::default(),
+        }
+    }
+
+    pub(in crate::cli) fn in_force(&self) -> Faults {
+        let state = self.broken.borrow().clone();
+        let delays = self.delays.lock().clone();
+        Faults { state, delays }
+    }
+
+    /// Lets the caller look at the cluster before each fault command.
+    pub(in crate::cli) fn observe(&self) -> mpsc::Receiver<Imminent> {
+        let (sender, receiver) = mpsc::channel(1);
+        *self.observer.lock() = Some(sender);
+        receiver
+    }
+
+    async fn announce(&self, kind: FaultKind) {
+        let Some(observer) = self.observer.lock().clone() else {
+            return;
+        };
+
+        // An observer that is busy or gone must not hold the fault up.
+        let (_release, released) = oneshot::channel();
+        if observer.try_send(Imminent { kind, _release }).is_ok() {
+            let _ = timeout(OBSERVATION, released).await;
         }
     }
 
@@ -123,10 +161,6 @@ impl FaultController {
             FaultKind::Mend => self.set_delay(node, other, None),
             _ => {}
         }
-        let link = other.map_or(String::new(), |other| {
-            format!(", only between it and node {other}")
-        });
-        errln!("Fault injection on node {node}: {harm:?}{link}.");
         self.broken.send_replace(broken.clone());
         Ok(broken)
     }
@@ -145,15 +179,38 @@ impl FaultController {
     }
 
     /// Sends fault updates to a node and serves its requests, until it exits or the returned set is dropped.
-    pub(in crate::cli) fn attend(&self, line: Option<UnixStream>) -> JoinSet<()> {
+    pub(in crate::cli) fn attend(
+        &self,
+        node: NodeId,
+        process: Process,
+        line: Option<UnixStream>,
+    ) -> JoinSet<()> {
         let mut attending = JoinSet::new();
         if let Some(line) = line {
-            attending.spawn(self.clone().converse(line));
+            attending.spawn(self.clone().converse(node, process, line));
         }
         attending
     }
 
-    async fn converse(self, line: UnixStream) {
+    /// Serves a request of a node that was started as `process`.
+    async fn serve(&self, node: NodeId, process: Process, request: ParentRequest) -> ParentMessage {
+        let (command, ms) = match request {
+            ParentRequest::Fault(command) => (command, None),
+            ParentRequest::Delay(command, ms) => (Some(command), Some(ms)),
+            ParentRequest::Live(command) => return ParentMessage::Live(self.live.answer(command)),
+        };
+
+        // `gridseal break` takes a node's answer as proof that it has restarted, so an outgoing process gets none.
+        if Process::of(node, &self.broken.borrow()) != process {
+            return ParentMessage::Answer(Err(format!("node {node} is stopping; ask another one")));
+        }
+        if let Some(command) = command {
+            self.announce(command.harm).await;
+        }
+        ParentMessage::Answer(self.answer(command, ms))
+    }
+
+    async fn converse(self, node: NodeId, process: Process, line: UnixStream) {
         let (read, mut out) = line.into_split();
         let mut orders = BufReader::new(read).lines();
         let mut broken = self.broken.subscribe();
@@ -165,9 +222,7 @@ impl FaultController {
                 }
                 order = orders.next_line() => match order {
                     Ok(Some(order)) => match serde_json::from_str(&order) {
-                        Ok(ParentRequest::Fault(order)) => ParentMessage::Answer(self.answer(order, None)),
-                        Ok(ParentRequest::Delay(order, ms)) => ParentMessage::Answer(self.answer(Some(order), Some(ms))),
-                        Ok(ParentRequest::Live(command)) => ParentMessage::Live(self.live.answer(command)),
+                        Ok(request) => self.serve(node, process, request).await,
                         Err(error) => ParentMessage::Answer(Err(error.to_string())),
                     },
                     // The node has exited. Its supervisor in `children` restarts it.
@@ -187,11 +242,19 @@ impl FaultController {
 }
 
 fn harm_node(broken: &mut FaultState, node: NodeId, harm: FaultKind) {
-    if harm == FaultKind::Mend {
-        broken.nodes.remove(&node);
+    let faults = broken.nodes.entry(node).or_default();
+    match harm {
+        FaultKind::Mend => faults.clear(),
+        FaultKind::Heal => {
+            faults.retain(|kind| !matches!(kind, FaultKind::Cut | FaultKind::Deaf | FaultKind::Mute))
+        }
+        FaultKind::Delay => {}
+        _ => faults.extend([harm]),
+    }
+    broken.nodes.retain(|_, faults| !faults.is_empty());
+
+    if matches!(harm, FaultKind::Mend | FaultKind::Heal) {
         broken.links.retain(|(from, to)| *from != node && *to != node);
-    } else if harm != FaultKind::Delay {
-        broken.nodes.entry(node).or_default().insert(harm);
     }
 }
 
@@ -204,10 +267,12 @@ fn harm_link(broken: &mut FaultState, node: NodeId, harm: FaultKind, other: Node
         FaultKind::Cut => broken.links.extend([comes, goes]),
         FaultKind::Deaf => broken.links.extend([comes]),
         FaultKind::Mute => broken.links.extend([goes]),
-        FaultKind::Mend => broken.links.retain(|link| *link != comes && *link != goes),
+        FaultKind::Mend | FaultKind::Heal => broken.links.retain(|link| *link != comes && *link != goes),
         FaultKind::Delay => {}
         FaultKind::Lose | FaultKind::Slow | FaultKind::Wrong | FaultKind::Stop | FaultKind::Kill => {
-            return Err("a link between two nodes supports only cut, deaf, mute, delay and mend".to_owned());
+            return Err(
+                "a link between two nodes supports only cut, deaf, mute, delay, heal and mend".to_owned(),
+            );
         }
     }
     Ok(())

@@ -15,6 +15,7 @@ mod completions;
 mod demo;
 mod endorse;
 mod fault_controller;
+mod fault_wording;
 mod forward;
 mod help;
 mod import;

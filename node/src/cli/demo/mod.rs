@@ -21,6 +21,7 @@ use tokio::time::Instant;
 
 use super::Failure;
 use super::table::thousands;
+pub(super) use own_data::booked_epochs;
 use server::client::Client;
 use server::{errln, outln};
 use street::Street;

@@ -5,6 +5,7 @@ use protocol::request::{asset, balancing};
 use super::super::Failure;
 use super::street::{self, GRID, GROUP};
 use super::tutorial;
+use super::week::Week;
 use server::client::Client;
 
 /// More assets than the demonstration has, so that a full page has another one.
@@ -14,6 +15,34 @@ const PAGE: usize = 1_000;
 pub(super) async fn has_street(client: &Client, node: usize) -> Result<bool, Failure> {
     let group = client.find(node, &asset::Get::new(GROUP)).await?;
     Ok(group.is_some_and(|group| street::is_set_up(&group)))
+}
+
+/// The number of the week's epochs that an earlier demonstration has booked; `None` if the ledger lacks the street.
+pub(in crate::cli) async fn booked_epochs(client: &Client) -> Result<Option<usize>, Failure> {
+    if !has_street(client, 0).await? {
+        return Ok(None);
+    }
+
+    // The week is booked from its start, so a binary search finds the end. Live trading follows it, under another label.
+    let week = Week::shipped();
+    let mut unknown = 0..week.epochs.len();
+    while !unknown.is_empty() {
+        let middle = unknown.start.midpoint(unknown.end);
+        let (epoch, _) = week.epochs[middle];
+        let journal = client
+            .fetch(0, &balancing::Journal::new(&week.meters[0].id, epoch))
+            .await?;
+        if journal
+            .statements
+            .iter()
+            .any(|statement| &*statement.label == street::LABEL)
+        {
+            unknown.start = middle + 1;
+        } else {
+            unknown.end = middle;
+        }
+    }
+    Ok(Some(unknown.start))
 }
 
 /// An example of the user's data in a ledger that doesn't have the street. An asset such as `grid` or `seller1` proves nothing

@@ -22,6 +22,8 @@ use super::week::{Kind, Week};
 
 /// The balancing group of the street.
 pub(super) const GROUP: &str = "LV3.101";
+/// The label of the week's meter values.
+pub(super) const LABEL: &str = "virtual_1";
 /// The group's upstream, which represents the rest of the grid.
 pub(super) const GRID: &str = "grid";
 
@@ -132,7 +134,7 @@ pub(super) fn is_set_up(group: &Asset) -> bool {
 /// The bodies of `balancing.addSettlements` for one epoch.
 pub(super) fn settlements(week: &Week, epoch: u64, readings: &[i64]) -> Vec<AddSettlement> {
     let settle = |(meter, &wh): (&super::week::Meter, &i64)| {
-        let settlement = AddSettlement::new(&meter.id, epoch, wh, "virtual_1");
+        let settlement = AddSettlement::new(&meter.id, epoch, wh, LABEL);
         match meter.kind {
             Kind::Load => settlement,
             Kind::Pv => settlement.co2eq((wh * PV_GRAMS_PER_KWH + 500) / 1_000),

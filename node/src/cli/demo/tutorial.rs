@@ -17,6 +17,25 @@ pub(super) const ASSETS: [&str; 4] = ["production1", "seller1", "bigbalancer", "
 
 /// Runs the lesson, or what is missing of it, and returns its statements in booking order, one line each.
 pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
+    // The value is booked last. Once it is there, sending the rules again could only undo a user's edits.
+    if statements(client, "production1").await?.is_empty() {
+        book(client).await?;
+    }
+
+    for asset in ["production1", "seller1"] {
+        if !client.fetch(0, &IsSealed::new(asset, EPOCH)).await? {
+            let seal = ApiRequest::of(&Seal::new(asset, EPOCH)).with_key(format!("demo-lesson-seal-{asset}"));
+            let answer = client.call(0, &seal).await?;
+            // Automatic sealing may have come first.
+            if answer.code() != "already_sealed" {
+                answer.ok(&seal.action)?;
+            }
+        }
+    }
+    Ok(statements(client, "seller1").await?.iter().map(line).collect())
+}
+
+async fn book(client: &Client) -> Result<(), Failure> {
     for (asset, rule) in [
         ("production1", Rule::delivers_to("seller1")),
         ("seller1", Rule::both("bigbalancer")),
@@ -39,25 +58,14 @@ pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
         client.write(0, &contract, "demo-lesson-contract").await?;
     }
 
-    if statements(client, "production1").await?.is_empty() {
-        let settlement = AddSettlement::new("production1", EPOCH, 500, "virtual_1");
-        client.write(0, &settlement, "demo-lesson-settlement").await?;
-    }
-    for asset in ["production1", "seller1"] {
-        if !client.fetch(0, &IsSealed::new(asset, EPOCH)).await? {
-            let seal = ApiRequest::of(&Seal::new(asset, EPOCH)).with_key(format!("demo-lesson-seal-{asset}"));
-            let answer = client.call(0, &seal).await?;
-            // Automatic sealing may have come first.
-            if answer.code() != "already_sealed" {
-                answer.ok(&seal.action)?;
-            }
-        }
-    }
-    Ok(statements(client, "seller1").await?.iter().map(line).collect())
+    let settlement = AddSettlement::new("production1", EPOCH, 500, "virtual_1");
+    client.write(0, &settlement, "demo-lesson-settlement").await?;
+    Ok(())
 }
 
 async fn statements(client: &Client, asset: &str) -> Result<Vec<Booking>, Failure> {
-    Ok(client.fetch(0, &Journal::new(asset, EPOCH)).await?.statements)
+    let journal = client.find(0, &Journal::new(asset, EPOCH)).await?;
+    Ok(journal.map(|journal| journal.statements).unwrap_or_default())
 }
 
 fn line(statement: &Booking) -> String {

@@ -2,6 +2,9 @@
 //!
 //! A log line's target is the path of its module, and a directive matches every target that starts with its own.
 
+use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::ParseError;
+
 /// The filter without any directives. openraft warns of every failed attempt to replicate to a missing peer.
 const DEFAULT: &str = "info,openraft=error";
 
@@ -39,9 +42,13 @@ fn targets() -> impl Iterator<Item = (String, String)> {
         })
 }
 
+pub(in crate::cli) fn parse(directives: &str) -> Result<EnvFilter, ParseError> {
+    EnvFilter::try_new(translate(directives))
+}
+
 /// Returns the directives, plus their equivalents for the current module paths. Targets that they don't cover still log warnings,
 /// because a mistyped level is read as a target, and would otherwise silence the node.
-pub(super) fn translate(directives: &str) -> String {
+fn translate(directives: &str) -> String {
     // An empty directive would be read as the level `error`.
     let directives = directives.split(',').map(str::trim).filter(|one| !one.is_empty());
     let mut given: Vec<String> = directives.clone().map(str::to_owned).collect();
@@ -78,7 +85,6 @@ mod tests {
     use std::path::Path;
 
     use tracing::Level;
-    use tracing_subscriber::EnvFilter;
 
     use super::*;
 

@@ -10,7 +10,7 @@ use parking_lot::{Condvar, Mutex};
 const MAX_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
-pub(super) struct LogQueue {
+pub(in crate::cli) struct LogQueue {
     state: Mutex<State>,
     changed: Condvar,
 }
@@ -23,7 +23,7 @@ struct State {
 }
 
 impl LogQueue {
-    pub(super) fn start(out: impl Write + Send + 'static) -> io::Result<Arc<LogQueue>> {
+    pub(in crate::cli) fn start(out: impl Write + Send + 'static) -> io::Result<Arc<LogQueue>> {
         let queue = Arc::new(LogQueue::default());
         let shared = Arc::clone(&queue);
         std::thread::Builder::new()
@@ -57,12 +57,12 @@ impl LogQueue {
     }
 
     /// The number of lines dropped so far.
-    pub(super) fn dropped(&self) -> u64 {
+    pub(in crate::cli) fn dropped(&self) -> u64 {
         self.state.lock().dropped
     }
 
     /// Waits until all lines are written, or until the timeout.
-    pub(super) fn drain(&self, within: Duration) {
+    pub(in crate::cli) fn drain(&self, within: Duration) {
         let is_busy = |state: &mut State| state.is_writing || !state.waiting.is_empty();
         self.changed
             .wait_while_for(&mut self.state.lock(), is_busy, within);

@@ -7,8 +7,8 @@ mod file_monitor;
 mod host_monitor;
 mod join;
 mod listen;
-mod log_filter;
-mod log_queue;
+pub(super) mod log_filter;
+pub(super) mod log_queue;
 mod resources;
 
 use std::path::{Path, PathBuf};
@@ -20,7 +20,6 @@ use raft::{BoxFuture, FileDisk};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
-use tracing_subscriber::EnvFilter;
 
 use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
@@ -119,7 +118,7 @@ impl Node {
 
     fn log(&self, queue: Arc<LogQueue>) -> Result<(), Failure> {
         let directives = std::env::var("GRIDSEAL_LOG").unwrap_or_default();
-        let filter = EnvFilter::try_new(log_filter::translate(&directives))
+        let filter = log_filter::parse(&directives)
             .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?;
         let lines = tracing_subscriber::fmt()
             .with_env_filter(filter)

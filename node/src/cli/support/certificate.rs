@@ -22,6 +22,11 @@ pub(in crate::cli) fn awaited<'a>(
     newest.awaited_certificate.as_ref()
 }
 
+/// Whether a node has applied a log entry, and its actors have finished with it.
+pub(in crate::cli) fn has_checked(status: &Status, index: u64) -> bool {
+    status.applied >= index + status.actors.map_or(0, |actors| actors.lag)
+}
+
 /// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they aren't named as missing.
 pub(in crate::cli) async fn statuses_after_signing(client: &Client) -> Result<Vec<Status>, Failure> {
     let poll = Poll::new(PAUSE, PATIENCE);

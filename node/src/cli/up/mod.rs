@@ -1,23 +1,30 @@
 //! `gridseal up`: the whole cluster on this machine, with the demonstration.
 
+mod console;
+mod narration;
 mod node_count;
 mod readiness;
 
 use std::ffi::OsString;
 use std::fs::{File, TryLockError};
 use std::net::{TcpListener, ToSocketAddrs as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use futures::FutureExt as _;
+use futures::future::LocalBoxFuture;
 use gridseal_client::Client;
 use tokio::signal::unix::{SignalKind, signal};
 
+use self::console::Console;
+use self::narration::Narrator;
 pub(super) use self::readiness::ready;
 use super::children::{Children, Recipe};
-use super::demo::live::{self, Live, LiveSwitch};
+use super::demo::live::{self, Live};
 use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
+use super::node::log_filter;
 use super::support::poll::Poll;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
@@ -39,8 +46,10 @@ const PATIENCE: Duration = Duration::from_secs(60);
 ///
 /// The demonstration is the worked example of the EAF's balancing tutorial, and a week of a SimBench-derived street: 170 meters, 672
 /// quarter-hours and PPAs between neighbours, all settled, sealed and certified by the nodes. Ctrl-C shuts the nodes down cleanly.
-/// A restart resumes from the existing data and books nothing twice. Each node logs to DATA/node-<id>/log; the previous run's log
-/// is kept as log.old.
+/// A restart keeps the data, and adds to the demonstration only with --demo, --demo-epochs or --live.
+///
+/// After the demonstration, it reports seals, elections, faults and alarms on standard error. Each node logs to DATA/node-<id>/log,
+/// with the filter in GRIDSEAL_LOG or else RUST_LOG; the previous run's log is kept as log.old.
 #[derive(Debug, Args)]
 #[command(mut_arg("data", |data| data.default_value_if("market", "true", "data-market")))]
 pub(super) struct Up {
@@ -52,7 +61,7 @@ pub(super) struct Up {
     /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
-    /// Add the demonstration even to a ledger that has other data, where it is left out by default. This can't be undone.
+    /// Add the demonstration even to a ledger that has other data, or complete a shortened one. This can't be undone.
     #[arg(long, conflicts_with_all = ["no_demo", "market"])]
     demo: bool,
     /// After the demonstration, keep trading the street's data: an epoch about every two seconds, up to 1 344 epochs. The web
@@ -74,6 +83,9 @@ pub(super) struct Up {
     /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log can't be read or audited.
     #[arg(long)]
     no_log: bool,
+    /// Don't report seals, elections, faults and alarms.
+    #[arg(long)]
+    quiet: bool,
     /// Print the built-in cluster file and exit. To edit it: gridseal up --print-cluster > cluster.toml
     #[arg(long)]
     print_cluster: bool,
@@ -145,10 +157,16 @@ impl Up {
             let breakable = |recipe: &mut Recipe| recipe.arguments.push("--breakable".into());
             recipes.iter_mut().for_each(breakable);
         }
+
+        let logs = Vec::from_iter(recipes.iter().map(|recipe| recipe.log.display().to_string()));
+        outln!("The nodes log to {}.", logs.join(", "));
+        let env = Vec::from_iter(inherited_log_filter());
+
+        let console = Console::new()?;
         let faults = FaultController::new(cluster.nodes.iter().map(|node| node.id));
-        let mut children = Children::start(recipes, &faults)?;
+        let mut children = Children::start(recipes, &env, &faults)?;
         let outcome = tokio::select! {
-            outcome = self.work(&cluster, adopts, &faults.live) => outcome,
+            outcome = self.work(&cluster, adopts, &faults, &console) => outcome,
             failure = children.none_starts() => Err(failure),
             () = stop.asked() => Ok(()),
         };
@@ -158,7 +176,13 @@ impl Up {
     }
 
     /// Runs the demonstration and trading on the started nodes. `adopts` means that the cluster is new and its genesis names no rules.
-    async fn work(&self, cluster: &Cluster, adopts: bool, switch: &LiveSwitch) -> Result<(), Failure> {
+    async fn work(
+        &self,
+        cluster: &Cluster,
+        adopts: bool,
+        faults: &FaultController,
+        console: &Console,
+    ) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let client = Client::new(apis, PATIENCE);
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
@@ -177,10 +201,17 @@ impl Up {
         } else {
             self.rules.compare(&Client::new(ready.clone(), PATIENCE)).await?;
         }
+
+        let extends_demo = self.demo || self.demo_epochs.is_some() || self.live;
+        let mut kept_epochs = Ok(None);
+        if cluster.development && !extends_demo {
+            kept_epochs = demo::booked_epochs(&client).await;
+        }
+        let demo_epochs = self.demo_epochs.or(kept_epochs.clone().unwrap_or_default());
         let live = Live::new(
             &client,
-            switch,
-            self.demo_epochs,
+            &faults.live,
+            demo_epochs,
             self.live_epochs.min(live::LIMIT),
         );
         if self.live {
@@ -190,49 +221,88 @@ impl Up {
             true => Some(StreetMarket::open(&client, cluster).await?),
             false => None,
         };
-        let mut shown = false;
-        if !self.no_demo && !self.market {
-            let waiting = WaitNotice::new();
-            let client = Client::new(ready.clone(), PATIENCE).with_progress(move |what| waiting.on(what));
-            match demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await {
-                Ok(has_run) => shown = has_run,
-                // Keep the cluster running: the demonstration may have failed only because users have added their own data.
-                Err(failure) if !self.once => errln!("The demonstration ended early: {failure}"),
-                Err(failure) => return Err(failure),
+
+        let shown = match self.demonstrate(ready, kept_epochs).await {
+            // Keep the cluster running: the demonstration may have failed only because users have added their own data.
+            Err(failure) if !self.once => {
+                errln!("The demonstration ended early: {failure}");
+                false
             }
-        }
+            outcome => outcome?,
+        };
         if self.once {
-            return match street {
-                Some(street) => street.run(self.live_epochs, &self.agent).await,
-                None if self.live => live.run(live.prepare().await?, true).await,
-                None => Ok(()),
+            let trading = match street {
+                Some(street) => async move { street.run(self.live_epochs, &self.agent).await }.boxed_local(),
+                None if self.live => live.run(live.prepare().await?, true).boxed_local(),
+                None => return Ok(()),
             };
+            return narrated(self.narrator(cluster, faults).await, console, trading).await;
         }
+
         // Without --live, an error matters only once a user turns trading on in the web page.
         let next = match self.live {
             true => Some(live.prepare().await?),
             false if cluster.development => live.prepare().await.ok(),
             false => None,
         };
+        // Scripts begin when they see the next lines, so the narrator must be watching by then.
+        let narrator = self.narrator(cluster, faults).await;
         outln!(
             "\nOpen {0}/ in a browser.\n\
              The API is on every node: POST {0}/api/<service>/<action>, described in /api/openapi.json.\n\
              Try, in another terminal, from this directory:\n{1}\
-             Ctrl-C stops the nodes.",
+             Ctrl-C stops the nodes.{2}",
             urls.first().map_or("", String::as_str),
             self.hints(shown, &ids),
+            if self.quiet {
+                ""
+            } else {
+                " Until then, what they do is shown here, with times in UTC."
+            },
         );
-        if let Some(next) = next
-            && let Err(failure) = live.run(next, self.live).await
-        {
-            errln!("{failure}");
+
+        let trading = async {
+            if let Some(next) = next
+                && let Err(failure) = live.run(next, self.live).await
+            {
+                errln!("{failure}");
+            }
+            if let Some(street) = street
+                && let Err(failure) = street.run(self.live_epochs, &self.agent).await
+            {
+                errln!("The street has stopped trading: {failure}");
+            }
+            std::future::pending().await
+        };
+        narrated(narrator, console, trading.boxed_local()).await
+    }
+
+    /// Runs the demonstration on the `ready` nodes, unless an earlier one is kept as it is. Returns whether it has run.
+    async fn demonstrate(
+        &self,
+        ready: Vec<String>,
+        kept_epochs: Result<Option<usize>, Failure>,
+    ) -> Result<bool, Failure> {
+        if self.no_demo || self.market {
+            return Ok(false);
         }
-        if let Some(street) = street
-            && let Err(failure) = street.run(self.live_epochs, &self.agent).await
-        {
-            errln!("The street has stopped trading: {failure}");
+        if let Some(epochs) = kept_epochs? {
+            outln!(
+                "The ledger has {epochs} of the demonstration's quarter-hours, and nothing was added. --demo shows the whole week, and books what is missing."
+            );
+            return Ok(false);
         }
-        std::future::pending().await
+
+        let waiting = WaitNotice::new();
+        let client = Client::new(ready, PATIENCE).with_progress(move |what| waiting.on(what));
+        demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await
+    }
+
+    async fn narrator(&self, cluster: &Cluster, faults: &FaultController) -> Option<Narrator> {
+        if self.quiet {
+            return None;
+        }
+        Some(Narrator::new(cluster, &self.place.data, faults).await)
     }
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
@@ -266,6 +336,43 @@ impl Up {
         let lines = hints.iter().map(|hint| format!("  {}\n", as_called(hint)));
         lines.collect()
     }
+}
+
+/// Reports what the cluster does until `trading` ends.
+async fn narrated(
+    narrator: Option<Narrator>,
+    console: &Console,
+    trading: LocalBoxFuture<'_, Result<(), Failure>>,
+) -> Result<(), Failure> {
+    console.queue_output();
+    let Some(narrator) = narrator else {
+        return trading.await;
+    };
+
+    tokio::select! {
+        outcome = trading => outcome,
+        never = narrator.run() => match never {},
+    }
+}
+
+/// The variable that passes `RUST_LOG` on to the nodes. They ignore that one themselves, because it may be meant for other programs.
+fn inherited_log_filter() -> Option<(String, OsString)> {
+    let variable = |name| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    if variable("GRIDSEAL_LOG").is_some() {
+        return None;
+    }
+    let directives = variable("RUST_LOG")?;
+
+    if let Err(error) = log_filter::parse(&directives) {
+        errln!("warning: RUST_LOG={directives:?} is ignored: {error}");
+        return None;
+    }
+    errln!("The nodes' logs use the filter RUST_LOG={directives:?}, because GRIDSEAL_LOG isn't set.");
+    Some(("GRIDSEAL_LOG".to_owned(), directives.into()))
+}
+
+fn log_path(data: &Path, node: u64) -> PathBuf {
+    identity::node_dir(data, node).join("log")
 }
 
 /// SIGINT and SIGTERM.
@@ -362,7 +469,7 @@ pub(super) fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Re
             id,
             program: program.clone(),
             arguments,
-            log: identity::node_dir(data, id).join("log"),
+            log: log_path(data, id),
         }
     };
     Ok(cluster.nodes.iter().map(|node| recipe(node.id)).collect())

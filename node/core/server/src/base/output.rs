@@ -3,6 +3,8 @@
 use std::fmt::Arguments;
 use std::io::{self, ErrorKind, Write as _};
 
+use parking_lot::RwLock;
+
 #[doc(hidden)]
 pub use crate::compat::output_names::*;
 
@@ -10,6 +12,24 @@ pub use crate::compat::output_names::*;
 #[doc(hidden)]
 pub const UNOPTIMISED: &str =
     "This build is unoptimised, and several times slower than that of `cargo install --locked --path .`";
+
+/// Standard output or standard error.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub enum Stream {
+    Out,
+    Error,
+}
+
+type Sink = Box<dyn Fn(Stream, &str) + Send + Sync>;
+
+static SINK: RwLock<Option<Sink>> = RwLock::new(None);
+
+/// Passes all further lines to a function instead of printing them, for a process that must not block. `None` ends that.
+#[doc(hidden)]
+pub fn divert(sink: Option<Sink>) {
+    *SINK.write() = sink;
+}
 
 /// Like `println!`, but ignores a closed pipe and adds no second newline.
 #[macro_export]
@@ -29,6 +49,10 @@ macro_rules! errln {
 
 /// The implementation of [`errln!`](crate::errln!).
 pub fn eprint_line(args: Arguments<'_>) {
+    if let Some(sink) = &*SINK.read() {
+        return sink(Stream::Error, &format!("{args}\n"));
+    }
+
     // If writing to standard error fails, there is nowhere to report it.
     let _ = writeln!(io::stderr().lock(), "{args}");
 }
@@ -51,6 +75,11 @@ pub fn print_text(mut text: String) -> io::Result<()> {
     if !text.ends_with('\n') {
         text.push('\n');
     }
+    if let Some(sink) = &*SINK.read() {
+        sink(Stream::Out, &text);
+        return Ok(());
+    }
+
     match io::stdout().lock().write_all(text.as_bytes()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         written => written,

@@ -33,7 +33,7 @@ pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line}
 #[doc(hidden)]
 pub use crate::compat::fault_injection_names::*;
 
-/// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay` and `Mend` also apply to a single link.
+/// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay`, `Mend` and `Heal` also apply to a single link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
@@ -53,10 +53,13 @@ pub enum FaultKind {
     Kill,
     /// Remove all its faults, and start it if it is down
     Mend,
-    /// Lengthen its round trips to the other nodes
+    /// Lengthen its round trips to the other nodes. Only responses are delayed, so a write at a follower takes one such round trip, and
+    /// not two as on a real long line
     Delay,
     /// Commit each new write that it gets over HTTP, then close the connection without a response
     Lose,
+    /// End partition, cut, deaf and mute, and keep the other faults
+    Heal,
 }
 
 /// The delayed links: the two nodes, lower id first, and the milliseconds that are added to each round trip.

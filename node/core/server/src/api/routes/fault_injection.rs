@@ -40,7 +40,7 @@ pub(crate) async fn inject(
     request: Parts,
     command: Result<Json<Injection>, JsonRejection>,
 ) -> Response {
-    let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, delay, lose, slow, wrong, stop, kill, mend; and \"other\": 3 for the \
+    let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, delay, lose, slow, wrong, stop, kill, mend, heal; and \"other\": 3 for the \
                     link to that node alone; a delay takes \"ms\": 300";
     let command = command.map(
         |Json(Injection {

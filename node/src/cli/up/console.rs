@@ -1,0 +1,52 @@
+//! Keeps a pipe that nobody reads from blocking `up`, which must go on supervising its nodes.
+//!
+//! All output is queued, because once the narration has filled the pipe, any other message would block too.
+
+use std::io::{self, Write as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::cli::Failure;
+use crate::cli::node::log_queue::LogQueue;
+use server::base::output::{self, Stream};
+
+/// How long an exiting `up` waits for each blocked stream.
+const LAST_LINES: Duration = Duration::from_secs(1);
+
+/// Bounded queues in front of standard output and standard error.
+pub(super) struct Console {
+    out: Arc<LogQueue>,
+    error: Arc<LogQueue>,
+}
+
+impl Console {
+    pub(super) fn new() -> Result<Console, Failure> {
+        let broken = |error| Failure::Broken(format!("can't start a thread for the output: {error}"));
+        Ok(Console {
+            out: LogQueue::start(io::stdout()).map_err(broken)?,
+            error: LogQueue::start(io::stderr()).map_err(broken)?,
+        })
+    }
+
+    /// Queues whatever this process prints, until the console is dropped.
+    pub(super) fn queue_output(&self) {
+        let out = Arc::clone(&self.out);
+        let error = Arc::clone(&self.error);
+        output::divert(Some(Box::new(move |stream, text| {
+            let mut queue: &LogQueue = match stream {
+                Stream::Out => &out,
+                Stream::Error => &error,
+            };
+            // A full queue drops the line, and doesn't fail.
+            let _ = queue.write_all(text.as_bytes());
+        })));
+    }
+}
+
+impl Drop for Console {
+    fn drop(&mut self) {
+        self.out.drain(LAST_LINES);
+        self.error.drain(LAST_LINES);
+        output::divert(None);
+    }
+}

@@ -1,0 +1,162 @@
+//! Prints what a running cluster does: its seals, elections, faults and alarms.
+//!
+//! This file reads the nodes, as `status` and `break` do, and [`Story`] decides what to say. The nodes are polled, so a state that
+//! lasts less than [`POLL`] may go unreported.
+
+mod blocks;
+mod story;
+#[cfg(test)]
+mod tests;
+
+use std::convert::Infallible;
+use std::path::Path;
+use std::time::Duration;
+
+use futures::future::join_all;
+use gridseal_client::Client;
+use protocol::request::cluster;
+use protocol::response::books::audit::Block;
+use protocol::response::node::status::Status;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+
+use self::blocks::{Batch, Copies};
+use self::story::Story;
+use crate::cli::fault_controller::{FaultController, Imminent};
+use crate::cli::text;
+use server::base::config::Cluster;
+use server::base::seams::{Clock as _, SystemClock};
+use server::client::Error;
+
+const POLL: Duration = Duration::from_millis(500);
+/// How long a node may take to list blocks.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The most that `cluster.blocks` returns.
+const PAGE: usize = 1_000;
+
+pub(super) struct Narrator {
+    client: Client,
+    /// The nodes, in the client's order.
+    ids: Vec<u64>,
+    faults: FaultController,
+    imminent: mpsc::Receiver<Imminent>,
+    story: Story,
+}
+
+impl Narrator {
+    /// Notes the cluster's present state, so that all later changes are reported.
+    pub(super) async fn new(cluster: &Cluster, data: &Path, faults: &FaultController) -> Narrator {
+        let mut narrator = Narrator {
+            client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), PATIENCE),
+            ids: cluster.nodes.iter().map(|node| node.id).collect(),
+            faults: faults.clone(),
+            imminent: faults.observe(),
+            story: Story::new(data),
+        };
+
+        let (statuses, _) = narrator.statuses().await;
+        narrator.story.begin(&statuses, Instant::now());
+        narrator
+    }
+
+    pub(super) async fn run(mut self) -> Infallible {
+        let mut previous = None;
+        loop {
+            // The fault waits until this is dropped, so that what happened before it is printed before it.
+            let imminent = timeout(POLL, self.imminent.recv()).await.ok().flatten();
+            let kind = imminent.as_ref().map(|imminent| imminent.kind);
+
+            // A partition arrives link by link, and is reported as a whole.
+            if kind.is_none() || kind != previous {
+                self.look(kind.is_some()).await;
+            }
+            previous = kind;
+        }
+    }
+
+    /// Reads the nodes, and prints what has changed. `is_urgent` reports blocks without the usual pauses.
+    async fn look(&mut self, is_urgent: bool) {
+        print(self.story.faults(self.faults.in_force()));
+
+        let (statuses, silent) = self.statuses().await;
+        print(self.story.nodes(&statuses, &silent, Instant::now()));
+
+        self.compare(&statuses, is_urgent).await;
+        if let Some(batch) = self.story.next_batch(&statuses, Instant::now(), is_urgent) {
+            let batch = self.with_earlier_blocks(batch).await;
+            self.story.follow(batch);
+            self.compare(&statuses, is_urgent).await;
+        }
+    }
+
+    /// The statuses, and the nodes that didn't respond.
+    async fn statuses(&self) -> (Vec<Status>, Vec<u64>) {
+        let responses = self.client.fetch_local_all(&cluster::Status::new()).await;
+        let mut statuses = Vec::new();
+        let mut silent = Vec::new();
+        for (node, response) in self.ids.iter().zip(responses.unwrap_or_default()) {
+            match response {
+                Ok(status) => statuses.push(status),
+                Err(Error::NoAnswer(_)) => silent.push(*node),
+                // A refusal tells nothing about the node's state.
+                Err(_) => {}
+            }
+        }
+        (statuses, silent)
+    }
+
+    async fn compare(&mut self, statuses: &[Status], is_urgent: bool) {
+        let mut copies = Copies::new();
+        if let Some(index) = self.story.followed_block() {
+            let reads = statuses.iter().map(|status| self.copy(status, index));
+            copies.extend(join_all(reads).await.into_iter().flatten());
+        }
+        print(self.story.blocks(statuses, &copies, Instant::now(), is_urgent));
+    }
+
+    /// A node's version of a block. On an idle cluster, its status has that already.
+    async fn copy(&self, status: &Status, index: u64) -> Option<(u64, Block)> {
+        let mut block = status.newest_block.clone()?;
+        if block.index > index {
+            block = self.list(status.node, index, 1).await?.pop()?;
+        }
+        (block.index == index).then_some((status.node, block))
+    }
+
+    /// Adds the blocks since the last report. If they can't be read, the report covers only the newest.
+    async fn with_earlier_blocks(&self, batch: Batch) -> Batch {
+        let mut extended = batch.clone();
+        let mut from = self.story.followed_block().map_or(0, |index| index + 1);
+        while from < batch.newest.index {
+            let page = self.list(batch.source, from, PAGE).await.unwrap_or_default();
+            let Some(last) = page.last() else {
+                return batch;
+            };
+            from = last.index + 1;
+            extended.include(&page);
+        }
+        extended
+    }
+
+    async fn list(&self, node: u64, from: u64, limit: usize) -> Option<Vec<Block>> {
+        let position = self.ids.iter().position(|id| *id == node)?;
+        let request = cluster::Blocks::new().from(from).limit(limit);
+        timeout(PATIENCE, self.client.fetch_local_from(position, &request))
+            .await
+            .ok()?
+            .ok()
+    }
+}
+
+/// Prints lines with the time of day in UTC, which the nodes' logs use too.
+fn print(lines: Vec<String>) {
+    let seconds = SystemClock.now().get() / 1_000;
+    for line in lines {
+        text::note(&format!(
+            "{:02}:{:02}:{:02}  {line}",
+            seconds / 3_600 % 24,
+            seconds / 60 % 60,
+            seconds % 60
+        ));
+    }
+}
