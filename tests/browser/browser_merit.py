@@ -134,7 +134,7 @@ def generated(page: Page, url: str, _folder: Path) -> None:
     sell(url, "expired", "shed", "kiosk", valid_from=1_900_000)
     call(url, "contract/cancel", contractId="expired", valid_from=1_953_000)
     page.goto(f"{url}/#/contracts")
-    expect(page.get_by_role("main")).to_contain_text("The study Oak has 2 contracts.The community elm has 1 contract.")
+    expect(page.get_by_role("main")).to_contain_text("The community elm has 1 contract.The study Oak has 2 contracts.")
     rows = page.get_by_role("row")
     expect(rows.filter(has_text="bread")).to_be_visible()
     expect(rows.filter(has_text="expired")).to_contain_text(re.compile("ended, valid from .*2024.* until .*2025"))
