@@ -15,6 +15,7 @@ mod completions;
 mod demo;
 mod endorse;
 mod fault_controller;
+mod fault_wording;
 mod forward;
 mod help;
 mod import;
@@ -35,7 +36,6 @@ mod table;
 mod text;
 mod totals;
 mod up;
-mod up_nodes;
 mod verify;
 
 use std::fmt;
@@ -75,6 +75,7 @@ enum Command {
     Status(status::Status),
     Log(log::Command),
     Ppa(ppa::Command),
+    Book(import::book::Book),
     Seal(seal::Command),
     Bill(bill::Command),
     Verify(verify::Verify),
@@ -268,6 +269,7 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
         Command::Status(command) => async move { command.run().await }.boxed_local(),
         Command::Log(command) => async move { command.run().await }.boxed_local(),
         Command::Ppa(command) => async move { command.run().await }.boxed_local(),
+        Command::Book(command) => async move { command.run().await }.boxed_local(),
         Command::Seal(command) => async move { command.run().await }.boxed_local(),
         Command::Bill(command) => async move { command.run().await }.boxed_local(),
         Command::Verify(command) => async move { command.run() }.boxed_local(),

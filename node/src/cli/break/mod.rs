@@ -1,0 +1,266 @@
+//! `gridseal break`: injects faults into a development cluster, to show how the other nodes react.
+
+mod comparison;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use clap::builder::PossibleValue;
+use clap::{Args, ValueEnum};
+use protocol::request;
+use protocol::response::node::certificate::named;
+use serde_json::json;
+
+use super::Failure;
+use super::fault_wording::Faults;
+use super::support::poll::Poll;
+use super::support::{client, leader};
+use server::client::{ApiRequest, Client};
+use server::fault_injection::wire::{FaultReport, Injection};
+use server::fault_injection::{FaultKind, FaultState};
+use server::outln;
+
+const PATH: &str = "/api/break";
+/// How long all nodes together may take to answer, to elect a leader, and to catch up after a fault.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a node may take to stop, start and replay its log.
+const RESTART: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Inject or clear a fault on a node, or a link between two, of the cluster that `gridseal up` runs on this machine.
+///
+/// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed results, which are
+/// behind, and whose signatures a certificate lacks. Only development clusters accept faults. Mending or healing a node waits up to
+/// ten seconds for it to catch up, except with --json. `wrong` returns once the node has restarted with that fault.
+#[derive(Debug, Args)]
+pub(super) struct Break {
+    /// The fault to inject, or mend or heal to clear faults.
+    what: Option<Word>,
+    /// A node's id, or `leader`. Without one, mend and heal apply to all nodes. With two, cut, deaf, mute, delay, mend and heal apply
+    /// only to the link between them. A partition takes any number.
+    #[arg(value_name = "NODE", value_parser = target)]
+    nodes: Vec<Target>,
+    /// For delay: the milliseconds to add to each round trip; 50 by default.
+    #[arg(long, value_name = "MS", requires = "nodes")]
+    ms: Option<u64>,
+    /// The cluster file that names the nodes.
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
+    /// Print JSON: each node's faults, the blocked links as [sender, receiver], and any delays as [node, node, ms].
+    #[arg(long)]
+    json: bool,
+}
+
+/// What the command line asks for. The nodes know no partitions, only the cuts that make one up.
+#[derive(Clone, Copy, Debug)]
+enum Word {
+    Partition,
+    Fault(FaultKind),
+}
+
+impl ValueEnum for Word {
+    fn value_variants<'a>() -> &'a [Word] {
+        static ALL: LazyLock<Vec<Word>> = LazyLock::new(|| {
+            let faults = FaultKind::value_variants().iter().copied().map(Word::Fault);
+            std::iter::once(Word::Partition).chain(faults).collect()
+        });
+        &ALL
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        match self {
+            Word::Partition => Some(
+                PossibleValue::new("partition")
+                    .help("Cut these nodes off from the others, but not from each other or from clients"),
+            ),
+            Word::Fault(kind) => kind.to_possible_value(),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Target {
+    Node(u64),
+    Leader,
+}
+
+fn target(text: &str) -> Result<Target, &'static str> {
+    match text {
+        "leader" => Ok(Target::Leader),
+        _ => text
+            .parse()
+            .map(Target::Node)
+            .map_err(|_| "expected a node's id, or `leader`"),
+    }
+}
+
+impl Break {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        self.check_node_count()?;
+        let addresses = client::addresses(&[], self.cluster.as_deref())?;
+        client::check_listening(&addresses).await?;
+        let client = Client::new(addresses, PATIENCE);
+        let mut faults = send(&client, &ApiRequest::get(PATH)).await?;
+        let before = faults.state.clone();
+
+        // The nodes may know more of each other than this command's cluster file does.
+        let survey = client.fetch(0, &request::cluster::Nodes::new()).await?;
+        let listed = survey.nodes.into_iter().filter(|node| !node.api.is_empty());
+        let apis = BTreeMap::from_iter(listed.map(|node| (node.node, node.api)));
+        let all = Client::new(apis.values().cloned(), PATIENCE);
+        let ids = Vec::from_iter(apis.into_keys());
+
+        let injections = self.injections(&self.resolve(&client).await?, &ids, &faults)?;
+        for injection in &injections {
+            faults = send(&client, &ApiRequest::new(PATH, &json!(injection))).await?;
+        }
+        for (position, &node) in ids.iter().enumerate() {
+            let restarts = before.has(node, FaultKind::Wrong) != faults.state.has(node, FaultKind::Wrong);
+            if restarts && !faults.is_down(node) {
+                await_restart(&all, position, node).await?;
+            }
+        }
+
+        if self.json {
+            let mut report = json!(faults.state);
+            if !faults.delays.is_empty() {
+                report["delays"] = json!(faults.delays);
+            }
+            return client::print(&report, false);
+        }
+        for line in faults.list() {
+            outln!("{line}");
+        }
+        let mended = injections.iter().filter(|injection| is_remedy(injection.harm));
+        let mended = Vec::from_iter(mended.map(|injection| injection.node));
+        comparison::print(&client, &all, &faults.state, &mended).await
+    }
+
+    fn check_node_count(&self) -> Result<(), Failure> {
+        let message = match (self.what, self.nodes.len()) {
+            (Some(Word::Fault(kind)), 0) if is_remedy(kind) => return Ok(()),
+            (Some(_), 0) => {
+                "a fault needs a node: add its id, or `leader`, as in `gridseal break cut leader`"
+            }
+            (Some(Word::Fault(_)), 3..) => {
+                "expected one node, or the two ends of a link; only `gridseal break partition` takes more"
+            }
+            _ => return Ok(()),
+        };
+        Err(Failure::Usage(message.to_owned()))
+    }
+
+    /// The requests that the command line asks for. `nodes` are those that it names.
+    fn injections(&self, nodes: &[u64], all: &[u64], faults: &Faults) -> Result<Vec<Injection>, Failure> {
+        let (harm, places) = match (self.what, nodes) {
+            (None, _) => return Ok(Vec::new()),
+            (Some(Word::Partition), _) => (FaultKind::Cut, partition(nodes, all)?),
+            (Some(Word::Fault(kind)), [node, rest @ ..]) => (kind, vec![(*node, rest.first().copied())]),
+            (Some(Word::Fault(kind)), []) => {
+                let mut faulty = faulty_nodes(&faults.state);
+                faulty.extend(faults.delays.iter().map(|(node, ..)| node));
+                (kind, faulty.into_iter().map(|node| (node, None)).collect())
+            }
+        };
+
+        let ms = self.ms;
+        Ok(places
+            .into_iter()
+            .map(|(node, other)| Injection {
+                node,
+                harm,
+                other,
+                ms,
+            })
+            .collect())
+    }
+
+    /// The ids of the nodes on the command line.
+    async fn resolve(&self, client: &Client) -> Result<Vec<u64>, Failure> {
+        let mut ids = Vec::new();
+        for target in &self.nodes {
+            ids.push(match target {
+                Target::Node(node) => *node,
+                Target::Leader => self.find_leader(client).await?,
+            });
+        }
+        Ok(ids)
+    }
+
+    async fn find_leader(&self, client: &Client) -> Result<u64, Failure> {
+        let message = "the cluster has no leader that a majority has confirmed; name a node by its id, or run `gridseal break mend`";
+        let leader = leader::wait_within(client, PATIENCE).await?.status.leader;
+        let leader = leader.ok_or_else(|| Failure::Unavailable(message.to_owned()))?;
+
+        if !self.json {
+            outln!("The leader was node {leader}.");
+        }
+        Ok(leader)
+    }
+}
+
+fn is_remedy(kind: FaultKind) -> bool {
+    matches!(kind, FaultKind::Mend | FaultKind::Heal)
+}
+
+/// The cuts that separate a group from all other nodes: a node, and the other end if only one link is meant.
+fn partition(group: &[u64], all: &[u64]) -> Result<Vec<(u64, Option<u64>)>, Failure> {
+    if let Some(node) = group.iter().find(|node| !all.contains(node)) {
+        return Err(Failure::Refused(format!(
+            "there is no node {node}, only {}",
+            named(all)
+        )));
+    }
+
+    let (group, others): (Vec<u64>, Vec<u64>) = all.iter().partition(|node| group.contains(node));
+    match (&group[..], &others[..]) {
+        (_, []) => Err(Failure::Usage(
+            "a partition needs two sides; name only the nodes of one".to_owned(),
+        )),
+        ([node], _) | (_, [node]) => Ok(vec![(*node, None)]),
+        _ => Ok(group
+            .iter()
+            .flat_map(|&node| others.iter().map(move |&other| (node, Some(other))))
+            .collect()),
+    }
+}
+
+/// If the request kills the node that received it, the client repeats it on the next node, which is harmless.
+async fn send(client: &Client, request: &ApiRequest) -> Result<Faults, Failure> {
+    let mut position = 0;
+    loop {
+        // A node that is stopping or starting refuses everything, which says nothing about the request.
+        let response = client.call(position, request).await?;
+        if response.is_ok() || position + 1 >= client.len() || takes_faults(client, position).await {
+            return Ok(response.parse::<FaultReport>("break")?.into());
+        }
+        position += 1;
+    }
+}
+
+/// Whether `up` answers through this node. It does so only through a process that was started with the node's present faults.
+async fn takes_faults(client: &Client, position: usize) -> bool {
+    let response = client.request(position, &ApiRequest::get(PATH)).await;
+    matches!(response, Ok(Ok(response)) if response.is_ok())
+}
+
+async fn await_restart(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
+    let poll = Poll::new(POLL_INTERVAL, RESTART);
+    while !takes_faults(client, position).await {
+        if !poll.again().await {
+            return Err(Failure::Unavailable(format!(
+                "node {node} hasn't restarted within {} s; see the terminal of `gridseal up`",
+                RESTART.as_secs()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The nodes that have a fault or a blocked link.
+fn faulty_nodes(broken: &FaultState) -> BTreeSet<u64> {
+    let ends = broken.links.iter().flat_map(|&(from, to)| [from, to]);
+    broken.nodes.keys().copied().chain(ends).collect()
+}
