@@ -102,6 +102,8 @@ impl Ledger {
                 }
             }
         }
+
+        self.epochs.update_indexes();
         self.doubt_affected_epochs();
         if !work.seals.is_empty() {
             let header = self.make_block(index, std::mem::take(&mut work.seals));

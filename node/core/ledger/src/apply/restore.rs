@@ -122,7 +122,7 @@ impl Ledger {
                 .values()
                 .map(|roster| Arc::clone(&roster.meters))
                 .collect(),
-            books: self.epochs.clone(),
+            books: (*self.epochs).clone(),
             has_clearings: version > BEFORE_BUDGETS,
             nonces: self.nonces.capture(),
             behind: behind.into_bytes(),
@@ -193,6 +193,8 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
         }
         *ledger.epochs.entry(epoch) = book;
     }
+    ledger.epochs.update_indexes();
+
     ledger.nonces = NonceTable::decode(from)?;
     ledger.membership = Canonical::decode(from)?;
     let blocks: BTreeMap<u64, Arc<Block>> = Canonical::decode(from)?;
@@ -225,6 +227,9 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     }
     if version > BEFORE_GROUPS {
         ledger.archive.groups = Groups::decode(from)?;
+        for epoch in &ledger.archive.groups.released {
+            ledger.epochs.mark_planned(*epoch);
+        }
     }
     *ledger.access = match version > BEFORE_ACCESS {
         true => Access::decode(from)?,

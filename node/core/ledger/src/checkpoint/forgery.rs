@@ -31,6 +31,7 @@ pub fn balance(ledger: &mut Ledger) {
     for epoch in Vec::from_iter(ledger.epochs.keys().copied()) {
         raise_last_value(Arc::make_mut(ledger.epochs.entry(epoch)));
     }
+    ledger.epochs.update_indexes();
 }
 
 /// Raises the price of the first contract.

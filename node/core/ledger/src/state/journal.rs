@@ -252,6 +252,12 @@ impl Book {
         self.statements.is_empty() && !self.clearings.is_empty()
     }
 
+    /// Whether the epoch can be archived once its blocks are certified. The root is never sealed, so it may be open.
+    pub(crate) fn is_closed(&self) -> bool {
+        (self.sealed > 0 || self.has_only_clearings())
+            && self.open.len() == usize::from(self.open.contains(ROOT_HANDLE))
+    }
+
     /// Appends a statement to the book and to both journals.
     pub(crate) fn push(
         &mut self,

@@ -13,6 +13,7 @@ pub mod markets;
 pub mod nonce;
 pub mod records;
 pub(crate) mod replacements;
+pub(crate) mod resident;
 pub mod rules_version;
 pub(crate) mod safeguards;
 pub(crate) mod seal_progress;

@@ -73,6 +73,13 @@ impl MemoryUsage {
         }
     }
 
+    pub(crate) fn minus(self, less: MemoryUsage) -> MemoryUsage {
+        MemoryUsage {
+            seals: self.seals - less.seals,
+            statements: self.statements - less.statements,
+        }
+    }
+
     /// Whether either limit is exceeded.
     pub fn exceeds(self, seals: usize, statements: usize) -> bool {
         self.seals > seals || self.statements > statements
@@ -111,6 +118,8 @@ pub(crate) struct Archive {
     pub(crate) leaves: BTreeMap<u64, u32>,
     /// The groups, encoded separately, because only newer snapshots have them.
     pub(crate) groups: Groups,
+    /// The number of evictions since this ledger was created or restored.
+    pub(crate) evictions: usize,
 }
 
 impl Archive {

@@ -61,8 +61,7 @@ fn runs(window: &[Waiting], held: &mut MemoryUsage, policy: &EvictionPolicy) -> 
             run.full = !run.has_room_for(waiting.size);
             runs.push(run);
         }
-        held.seals -= waiting.size.seals;
-        held.statements -= waiting.size.statements;
+        *held = held.minus(waiting.size);
     }
     runs
 }
@@ -91,7 +90,12 @@ impl Ledger {
         if std::mem::replace(&mut self.archive.groups.planned_at, at) == at {
             return false;
         }
+
         let due = self.due_for_archive(policy);
+        for epoch in due.iter().flatten() {
+            self.epochs.mark_planned(*epoch);
+        }
+
         for epochs in &due {
             if let [alone] = epochs[..] {
                 self.archive.groups.released.insert(alone);
@@ -154,23 +158,14 @@ impl Ledger {
     }
 
     fn waiting(&self) -> Vec<Waiting> {
-        let groups = &self.archive.groups;
-        let planned = groups.planned.iter().flatten().map(|(epoch, _)| *epoch);
-        let mut taken: Vec<Epoch> = planned.chain(groups.released.iter().copied()).collect();
-        taken.sort();
-        // Merge the two sorted lists in one pass: this runs after every block, with up to a thousand epochs in memory.
-        let mut taken = taken.into_iter().peekable();
-        let waits = |(epoch, book): &(&Epoch, &Arc<Book>)| {
-            while taken.next_if(|taken| taken < *epoch).is_some() {}
-            taken.peek() != Some(*epoch) && (book.sealed > 0 || book.has_only_clearings())
-        };
+        let waits = |(_, book): &(&Epoch, &Arc<Book>)| book.sealed > 0 || book.has_only_clearings();
         let describe = |(epoch, book): (&Epoch, &Arc<Book>)| Waiting {
             epoch: *epoch,
             size: MemoryUsage::of(book),
             evictable: self.can_evict(book),
             newest_block: book.newest_block,
         };
-        self.epochs.iter().filter(waits).map(describe).collect()
+        self.epochs.unplanned().filter(waits).map(describe).collect()
     }
 
     /// The epoch from which age is counted: the newest with a booking, but none after the ledger's time.
@@ -186,25 +181,43 @@ impl Ledger {
 
     /// The next planned task that can be done now. It is returned again until it is done.
     pub fn next_archive_task(&self) -> Option<ArchiveTask> {
-        let groups = &self.archive.groups;
-        let evictable = |epoch: &&Epoch| self.epochs.get(epoch).is_some_and(|book| self.can_evict(book));
-        if let Some(epoch) = groups.released.iter().find(evictable) {
-            return Some(ArchiveTask::Epoch(*epoch));
+        if let Some((epoch, _)) = self.evictable_released().next() {
+            return Some(ArchiveTask::Epoch(epoch));
         }
+
         let share = |(epoch, book): &(Epoch, Arc<Book>)| ArchivedEpoch::new(*epoch, Arc::clone(book));
-        let epochs = groups.planned.front()?.iter().map(share);
+        let epochs = self.archive.groups.planned.front()?.iter().map(share);
         Some(ArchiveTask::Group(epochs.collect()))
+    }
+
+    /// The epochs that join no further group and can be evicted now, ascending.
+    fn evictable_released(&self) -> impl Iterator<Item = (Epoch, &Arc<Book>)> {
+        let released = &self.archive.groups.released;
+        self.epochs
+            .closed()
+            .flat_map(|epochs| released.range(epochs))
+            .filter_map(|epoch| Some((*epoch, self.epochs.get(epoch)?)))
+            .filter(|(_, book)| self.can_evict(book))
+    }
+
+    /// Shares the data of all epochs that [`ArchiveTask::Epoch`] would name in turn. They are not scanned yet.
+    #[doc(hidden)]
+    pub fn released_epochs(&self) -> impl Iterator<Item = ArchivedEpoch> {
+        self.evictable_released()
+            .map(|(epoch, book)| ArchivedEpoch::new(epoch, Arc::clone(book)))
     }
 
     /// Whether more than one group's worth is waiting for the archive.
     pub fn has_archive_backlog(&self) -> bool {
-        let groups = &self.archive.groups;
-        let released = groups.released.iter().filter_map(|epoch| self.epochs.get(epoch));
-        let released = released.filter(|book| self.can_evict(book));
-        let size = released.fold(MemoryUsage::default(), |sum, book| {
-            sum.plus(MemoryUsage::of(book))
-        });
-        groups.planned.len() > 1 || size.exceeds(GROUP_SEALS, GROUP_STATEMENTS)
+        let mut size = MemoryUsage::default();
+        for (_, book) in self.evictable_released() {
+            size = size.plus(MemoryUsage::of(book));
+            if size.exceeds(GROUP_SEALS, GROUP_STATEMENTS) {
+                return true;
+            }
+        }
+
+        self.archive.groups.planned.len() > 1
     }
 
     /// Whether these epochs are the next planned group. They aren't if the ledger was replaced by a snapshot since.
@@ -248,6 +261,7 @@ impl Ledger {
     pub fn forget_archive_files(&mut self) {
         if self.archive.epochs.is_empty() {
             *self.archive = crate::state::archive::Archive::default();
+            self.epochs.forget_plans();
         }
     }
 }

@@ -1,5 +1,6 @@
 //! A copy of the ledger that serves queries while the original seals a large epoch.
 
+use crate::base::units::Epoch;
 use crate::log::action::Action;
 use crate::log::entry::{Body, Entry};
 use crate::state::allocation_cache::AllocationCache;
@@ -46,6 +47,14 @@ impl Ledger {
             leaves: Default::default(),
             prepared: Default::default(),
         }
+    }
+
+    /// The number of assets, contracts, statements and orders that sealing an epoch in memory may have to visit.
+    #[doc(hidden)]
+    pub fn sealing_size(&self, epoch: Epoch) -> usize {
+        let book = self.epochs.get(&epoch);
+        let booked = book.map_or(0, |book| book.statements.len() + book.cleared_weight);
+        self.assets.records().len() + self.contracts.firsts().len() + booked
     }
 
     /// Whether an entry is expected to seal for so long that readers should get a [`Ledger::read_copy`].
