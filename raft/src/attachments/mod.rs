@@ -13,6 +13,7 @@
 //!
 //! A name identifies its content: different bytes must get a different name.
 
+mod batch;
 mod staging;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -259,16 +260,8 @@ impl Attachments {
     /// # Errors
     /// Returns any I/O error from the disk, which also stops the replica.
     pub async fn write(&self, attachment: &Attachment, content: Bytes) -> io::Result<AttachmentGuard> {
-        let writing = async {
-            let mut draft = self.begin(attachment.clone()).await?;
-            draft.hash = None;
-            let mut rest = content;
-            while !rest.is_empty() {
-                draft.write(rest.split_to(rest.len().min(PIECE))).await?;
-            }
-            draft.finish().await
-        };
-        writing.await.map_err(|error| self.fail(error))
+        let mut guards = self.write_all(vec![(attachment.clone(), content)]).await?;
+        Ok(guards.remove(0))
     }
 
     /// Reads and verifies a whole file. If it is damaged or missing, waits until the other members have been asked for it; the
@@ -327,22 +320,21 @@ impl Attachments {
         digest: [u8; 32],
     ) -> io::Result<Result<Bytes, &'static str>> {
         let reading = async {
-            let file = match self.0.disk.open(path, false).await {
-                Ok(file) => file,
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Err(MISSING)),
-                Err(error) => return Err(error),
-            };
-            let len = usize::try_from(range.end.saturating_sub(range.start)).map_err(io::Error::other)?;
-            let Ok(content) = file.read_at(range.start, len).await else {
-                return Ok(Err(UNREADABLE));
-            };
-            if file.size().await? != attachment.bytes {
-                return Ok(Err(DAMAGED));
+            match self.open_local(path).await? {
+                Some(file) => read_checked(&*file, attachment, range, digest).await,
+                None => Ok(Err(MISSING)),
             }
-            let whole = content.len() == len && Sha256::digest(&content) == digest;
-            Ok(whole.then_some(content).ok_or(DAMAGED))
         };
         reading.await.map_err(|error| self.fail(error))
+    }
+
+    /// Opens a file; `None` if it is missing.
+    async fn open_local(&self, path: &str) -> io::Result<Option<Arc<dyn DiskFile>>> {
+        match self.0.disk.open(path, false).await {
+            Ok(file) => Ok(Some(file)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Marks a file as corrupt or missing, so that it is fetched again.
@@ -487,10 +479,9 @@ impl Attachments {
         if self.0.staged.lock().contains_key(attachment) {
             return Ok(Some(hold));
         }
-        let file = match self.0.disk.open(&path, false).await {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error),
+
+        let Some(file) = self.open_local(&path).await? else {
+            return Ok(None);
         };
         Ok((file.size().await? == attachment.bytes).then_some(hold))
     }
@@ -532,7 +523,7 @@ impl Attachments {
         self.0.differing.lock().clear();
         self.discard_staged().await?;
         let _alone = self.0.sweeping.lock().await;
-        let names = self.0.disk.list(DIR).await?;
+        let mut names = self.0.disk.list(DIR).await?;
         // Read the guards before calling `keep`. A guard is dropped only after the file is referenced, so one of the two sets has it.
         let held: BTreeSet<String> = self.0.held.lock().keys().cloned().collect();
         let kept = keep();
@@ -540,14 +531,32 @@ impl Attachments {
             .damaged
             .lock()
             .retain(|name, _| held.contains(name) || kept.contains(name));
-        for name in names {
-            let is_used = name.ends_with(DRAFT) || held.contains(&name) || kept.contains(&name);
-            if !is_used && (self.0.is_own)(&name) {
-                self.0.disk.remove(&format!("{DIR}/{name}")).await?;
-            }
-        }
-        Ok(())
+
+        names.retain(|name| {
+            let is_used = name.ends_with(DRAFT) || held.contains(name) || kept.contains(name);
+            !is_used && (self.0.is_own)(name)
+        });
+        self.remove_all(names).await
     }
+}
+
+/// Reads a range whose SHA-256 is `digest`, or returns a description of its defect.
+async fn read_checked(
+    file: &dyn DiskFile,
+    attachment: &Attachment,
+    range: &Range<u64>,
+    digest: [u8; 32],
+) -> io::Result<Result<Bytes, &'static str>> {
+    let len = usize::try_from(range.end.saturating_sub(range.start)).map_err(io::Error::other)?;
+    let Ok(content) = file.read_at(range.start, len).await else {
+        return Ok(Err(UNREADABLE));
+    };
+    if file.size().await? != attachment.bytes {
+        return Ok(Err(DAMAGED));
+    }
+
+    let is_intact = content.len() == len && Sha256::digest(&content) == digest;
+    Ok(is_intact.then_some(content).ok_or(DAMAGED))
 }
 
 /// A file being written under a temporary name.

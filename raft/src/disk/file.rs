@@ -2,7 +2,7 @@
 //! so segments, snapshots and reads of several replicas reach the disk concurrently.
 //!
 //! The log writer instead has its own thread and blocks there: apart from the disk, these thread switches were the largest
-//! part of a single record's latency.
+//! part of a single record's latency. For the same reason, a [batch](Disk::run_batch) stays on one thread of the pool.
 
 use std::cell::Cell;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -17,6 +17,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use rustix::io::Errno;
 use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 
 use super::{Disk, DiskFile, DiskLock, DiskWork};
@@ -83,11 +84,23 @@ thread_local! {
     static MAY_BLOCK: Cell<bool> = const { Cell::new(false) };
 }
 
+tokio::task_local! {
+    /// Set within a batch, which has a thread of the blocking pool to itself.
+    static IN_BATCH: ();
+}
+
 /// Runs a blocking operation; a panic or a shut-down runtime becomes an error.
 async fn blocking<T: Send + 'static>(op: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
     if MAY_BLOCK.get() {
         return op();
     }
+
+    if IN_BATCH.try_with(|()| ()).is_ok() {
+        // A cancelled batch ends here. Otherwise it could go on writing after the directory was unlocked.
+        tokio::task::yield_now().await;
+        return op();
+    }
+
     match spawn_blocking(op).await {
         Ok(result) => result,
         Err(join) => Err(io::Error::other(join)),
@@ -231,6 +244,18 @@ impl Disk for FileDisk {
         }
     }
 
+    fn run_batch(&self, batch: BoxFuture<'static, ()>) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let (_cancel_on_drop, cancelled) = oneshot::channel::<()>();
+            let until_cancelled = futures::future::select(cancelled, batch);
+
+            let runtime = Handle::current();
+            let run = move || drop(runtime.block_on(IN_BATCH.scope((), until_cancelled)));
+            // After a panic or the runtime's shutdown, the caller notices that the batch has delivered no result.
+            let _ = spawn_blocking(run).await;
+        })
+    }
+
     fn run_writer(&self, writer: BoxFuture<'static, ()>) -> io::Result<()> {
         let runtime = Handle::current();
         let run = move || {
@@ -356,6 +381,31 @@ mod tests {
             let refused = synced.expect_err("it can't be synced");
             assert_eq!(refused.kind(), io::ErrorKind::InvalidInput, "{refused}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_batch_stays_on_one_thread_and_does_nothing_more_once_it_is_dropped() {
+        let (entered, has_entered) = oneshot::channel();
+        let (resume, resumed) = std::sync::mpsc::channel::<()>();
+        let (continued, has_continued) = oneshot::channel();
+        let batch = async move {
+            let thread = std::thread::current().id();
+            let first = move || {
+                let _ = entered.send(std::thread::current().id() == thread);
+                resumed.recv().map_err(io::Error::other)
+            };
+            blocking(first).await.expect("it is resumed");
+            let _ = blocking(move || Ok(continued.send(()))).await;
+        };
+
+        let disk = FileDisk::new("/dev/null");
+        tokio::select! {
+            () = disk.run_batch(Box::pin(batch)) => panic!("it isn't resumed yet"),
+            is_same_thread = has_entered => assert_eq!(is_same_thread, Ok(true)),
+        }
+
+        resume.send(()).expect("the first operation is running");
+        assert!(has_continued.await.is_err());
     }
 
     #[tokio::test]

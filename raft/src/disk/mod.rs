@@ -76,6 +76,13 @@ pub trait Disk: Send + Sync + 'static {
         DiskWork::default()
     }
 
+    /// Runs a series of operations on this disk. An implementation whose calls block may switch threads once for all of them.
+    /// Dropping the returned future cancels the operations that haven't begun.
+    #[doc(hidden)]
+    fn run_batch(&self, batch: BoxFuture<'static, ()>) -> BoxFuture<'_, ()> {
+        batch
+    }
+
     /// Runs the log's writer, which does nothing but wait for work, write and sync: an implementation whose
     /// calls block may give it a thread. Must be called in a tokio runtime.
     ///

@@ -118,6 +118,10 @@ impl Disk for MonitoredDisk {
         self.inner.work()
     }
 
+    fn run_batch(&self, batch: BoxFuture<'static, ()>) -> BoxFuture<'_, ()> {
+        self.inner.run_batch(batch)
+    }
+
     fn run_writer(&self, writer: BoxFuture<'static, ()>) -> io::Result<()> {
         self.inner.run_writer(writer)
     }

@@ -1,5 +1,6 @@
 //! Snapshots that refer to files, tested with a state machine that moves applied payloads into attachments, eight per file.
 
+mod batch;
 mod certified;
 mod repair;
 

@@ -69,6 +69,10 @@ impl<D: Disk> Disk for SlowDisk<D> {
         self.inner.work()
     }
 
+    fn run_batch(&self, batch: BoxFuture<'static, ()>) -> BoxFuture<'_, ()> {
+        self.inner.run_batch(batch)
+    }
+
     fn run_writer(&self, writer: BoxFuture<'static, ()>) -> io::Result<()> {
         self.inner.run_writer(writer)
     }
