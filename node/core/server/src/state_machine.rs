@@ -10,7 +10,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use ledger::state::ledger::CheckedEpochs;
-use ledger::{Action, Applied, Body, Digest, Entry, Envelope, Event, Ledger, NodeId, Outcome, Refusal};
+use ledger::{
+    Action, Applied, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, NodeId, Outcome, Refusal,
+};
 use parking_lot::RwLock;
 use raft::{
     Attachments, BoxFuture, Capture, Committed, Payload, Position, RestoreError, SnapshotVerifier,
@@ -42,10 +44,16 @@ const MAX_CONTRADICTED: usize = 1024;
 /// A seal is about as much work as this many bytes of settlements, both to replay and for the actors. Towards a snapshot, each
 /// statement that sealing books counts the same.
 const SEAL_BYTES: u64 = 200;
+/// What sealing an epoch counts towards a snapshot besides its seals. With few meters, its block and tables are most of a replay.
+const SEALED_EPOCH_BYTES: u64 = 4 << 10;
+/// The same for writing an epoch to files of its own, as after a correction.
+const WRITTEN_EPOCH_BYTES: u64 = 8 << 10;
+/// The work of sealing after which the rest of a batch is applied off the async executor.
+const MAX_INLINE_SEALING_BYTES: u64 = 128 << 10;
 
 /// The total size of preparation steps after which preparation yields to the next batch of entries.
 const PREPARED_PER_BATCH: usize = 16_384;
-/// The size from which a preparation step runs off the async executor, because it would delay other tasks.
+/// The size from which a seal or a preparation step runs off the async executor, because it would delay other tasks.
 const LARGE_STEP: usize = 1024;
 
 /// The state machine of one node.
@@ -95,7 +103,27 @@ impl Machine {
         }
     }
 
-    /// Applies an entry. Returns whether it certified any blocks.
+    /// Applies an entry of any kind. Returns whether it certified any blocks.
+    fn apply_committed(&mut self, ledger: &mut Ledger, committed: Committed) -> bool {
+        if let Some(log) = &self.kept_log {
+            log.push(committed.index, &Record::Entry(committed.payload.clone()));
+        }
+
+        let mut certified = false;
+        match committed.payload {
+            Payload::App(bytes) => certified = self.apply_entry(ledger, committed.index, &bytes),
+            Payload::Membership(configs) => ledger.apply_membership(committed.index, configs),
+            Payload::Blank => ledger.apply_blank(committed.index),
+        }
+
+        self.status_cell.set_applied_term(committed.term);
+        self.archive.plan(ledger);
+        self.peer_keys.publish(ledger);
+        self.offer_checked_epochs(ledger);
+        certified
+    }
+
+    /// Applies an entry of the ledger. Returns whether it certified any blocks.
     fn apply_entry(&mut self, ledger: &mut Ledger, index: u64, bytes: &Bytes) -> bool {
         let entry = match self.decode(index, bytes) {
             Ok(entry) => entry,
@@ -125,9 +153,10 @@ impl Machine {
         has_certified
     }
 
-    /// Sealing an epoch and clearing an order book can take long. They run off the executor, where they can't delay heartbeats.
+    /// Sealing a large epoch and clearing an order book can take long. They run off the executor, where they can't delay heartbeats.
     fn apply_to_ledger(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Applied {
-        if seals_epoch(entry) {
+        let size: usize = sealed_epochs(entry).map(|epoch| ledger.sealing_size(epoch)).sum();
+        if size >= LARGE_STEP {
             return raft::block_in_place(|| {
                 if ledger.is_large_seal(entry) {
                     self.view.with_copy(ledger, |ledger| ledger.apply(index, entry))
@@ -210,6 +239,9 @@ impl Machine {
     fn publish(&mut self, ledger: &Ledger, entry: Entry, applied: Applied, entry_bytes: u64) {
         let seals = applied.block.as_ref().map_or(0, |header| u64::from(header.count));
         self.sealing_work += (seals + booked_by_sealing(&applied)) * SEAL_BYTES;
+        if seals > 0 {
+            self.sealing_work += sealed_epochs(&entry).count() as u64 * SEALED_EPOCH_BYTES;
+        }
         let backlog_bytes = entry_bytes + seals * SEAL_BYTES + cleared_bytes(&applied) as u64;
 
         let applied = Arc::new(applied);
@@ -374,22 +406,20 @@ impl StateMachine for Machine {
         let mut ledger = shared.write();
 
         let mut certified = false;
-        for committed in batch {
-            if let Some(log) = &self.kept_log {
-                log.push(committed.index, &Record::Entry(committed.payload.clone()));
-            }
-
-            match committed.payload {
-                Payload::App(bytes) => certified |= self.apply_entry(&mut ledger, committed.index, &bytes),
-                Payload::Membership(configs) => ledger.apply_membership(committed.index, configs),
-                Payload::Blank => ledger.apply_blank(committed.index),
-            }
-
-            self.status_cell.set_applied_term(committed.term);
-            self.archive.plan(&mut ledger);
-            self.peer_keys.publish(&ledger);
-            self.offer_checked_epochs(&mut ledger);
+        let mut entries = batch.into_iter();
+        let inline_until = self.sealing_work + MAX_INLINE_SEALING_BYTES;
+        while self.sealing_work < inline_until
+            && let Some(committed) = entries.next()
+        {
+            certified |= self.apply_committed(&mut ledger, committed);
         }
+
+        // Many small seals would delay heartbeats like a large one. One thread switch serves all that are left.
+        raft::block_in_place_if(entries.len() > 0, || {
+            for committed in entries {
+                certified |= self.apply_committed(&mut ledger, committed);
+            }
+        });
 
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
@@ -399,7 +429,7 @@ impl StateMachine for Machine {
     }
 
     fn take_extra_work(&mut self) -> u64 {
-        std::mem::take(&mut self.sealing_work)
+        std::mem::take(&mut self.sealing_work) + self.archive.take_written() * WRITTEN_EPOCH_BYTES
     }
 
     /// True once all blocks are certified. A node signs only blocks it computed, so it can't sign those in an installed snapshot.
@@ -536,11 +566,14 @@ fn envelopes_of(entry: &Entry) -> &[Envelope] {
     }
 }
 
-/// Whether an entry seals a whole epoch.
-fn seals_epoch(entry: &Entry) -> bool {
+/// The epochs that an entry seals as a whole.
+fn sealed_epochs(entry: &Entry) -> impl Iterator<Item = Epoch> {
     envelopes_of(entry)
         .iter()
-        .any(|envelope| matches!(envelope.action, Action::SealEpoch { .. }))
+        .filter_map(|envelope| match envelope.action {
+            Action::SealEpoch { epoch, .. } => Some(epoch),
+            _ => None,
+        })
 }
 
 #[cfg(test)]
@@ -816,7 +849,10 @@ mod tests {
         machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
         let first = seal(&mut machine, 1, 1);
         seal(&mut machine, 2, 2);
-        assert_eq!([(); 2].map(|()| machine.take_extra_work()), [2 * SEAL_BYTES, 0]);
+        assert_eq!(
+            [(); 2].map(|()| machine.take_extra_work()),
+            [2 * (SEAL_BYTES + SEALED_EPOCH_BYTES), 0]
+        );
         let waiting = |machine: &Machine| {
             [1, 2, 3].map(|most| crate::runtime::status::has_uncertified(&machine.ledger.read(), most))
         };

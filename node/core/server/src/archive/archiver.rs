@@ -1,11 +1,13 @@
-//! The background task that moves epochs from memory into files, one epoch or group at a time.
+//! The background task that moves epochs from memory into files, one group or one batch of single epochs at a time.
+//!
+//! A batch has whichever epochs are ready, so batches differ between nodes. An epoch's files don't depend on its batch.
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use ledger::Epoch;
+use ledger::Ledger;
 use ledger::state::archive::{ArchiveFile, ArchiveTask, ArchivedEpoch, Extent};
 use raft::{Attachment, AttachmentGuard, Priority, Replica, Role};
 use tokio::sync::{oneshot, watch};
@@ -13,6 +15,24 @@ use tokio::sync::{oneshot, watch};
 use super::format::{self, Names};
 use super::{Archive, PendingEviction, file, group};
 use crate::runtime::status;
+
+/// The maximum number of epochs in a batch: a day of quarter-hours.
+const MAX_BATCH_EPOCHS: usize = 96;
+/// The maximum number of statements and seals in a batch of several epochs. All its files are in memory at once.
+const MAX_BATCH_ROWS: usize = 20_000;
+
+/// Work on up to this many rows takes a few milliseconds at most, and isn't worth a thread.
+const MAX_INLINE_ROWS: usize = 1024;
+/// Encoding an epoch's empty tables takes about as long as this many rows.
+const ROWS_PER_ENCODING: usize = 128;
+
+/// An epoch of a batch that needs new files.
+struct Unwritten {
+    /// Its position in the batch.
+    position: usize,
+    /// The part of it that its group's files have.
+    grouped: Option<Extent>,
+}
 
 impl Archive {
     /// Archives epochs until the replica stops, and stops the replica if archiving fails. Starts before the replica, which replays its log
@@ -56,7 +76,7 @@ impl Archive {
     pub(super) async fn archive_all(&self, ready_at: &watch::Receiver<Option<u64>>) -> io::Result<()> {
         while let Some((task, pace)) = self.next(ready_at) {
             match task {
-                ArchiveTask::Epoch(epoch) => self.archive_epoch(epoch, pace).await?,
+                ArchiveTask::Epoch(_) => self.archive_batch(pace).await?,
                 ArchiveTask::Group(epochs) => self.archive_group(epochs, pace).await?,
             }
         }
@@ -80,38 +100,78 @@ impl Archive {
         task.map(|task| (task, pace))
     }
 
-    /// Evicts one epoch, after writing what no file holds yet.
-    async fn archive_epoch(&self, epoch: Epoch, pace: Priority) -> io::Result<()> {
-        let Some(lent) = status::read(&self.ledger).snapshot_epoch(epoch) else {
-            return Ok(());
-        };
-        let mut lent = self.scan(vec![lent], pace).await?.remove(0);
-        let (mut files, unchanged, grouped, existing) = {
+    /// Evicts a batch of epochs that join no group, after writing what no file holds yet.
+    async fn archive_batch(&self, pace: Priority) -> io::Result<()> {
+        let epochs = next_batch(&status::read(&self.ledger));
+        let mut epochs = self.scan(epochs, pace).await?;
+
+        let mut files = Vec::new();
+        let mut unwritten = Vec::new();
+        let mut held = {
             let ledger = status::read(&self.ledger);
-            ledger.add_leaves(&mut lent);
-            let (unchanged, group) = (ledger.unchanged_files(epoch), ledger.group_of(epoch));
-            let is_unchanged = unchanged.is_some();
-            let files = unchanged
-                .or_else(|| group.map(|(files, _)| files.to_vec()))
-                .unwrap_or_default();
+            for (position, archived) in epochs.iter_mut().enumerate() {
+                ledger.add_leaves(archived);
+                if let Some(unchanged) = ledger.unchanged_files(archived.epoch()) {
+                    files.push(unchanged);
+                    continue;
+                }
+
+                let group = ledger.group_of(archived.epoch());
+                files.push(group.map(|(files, _)| files.to_vec()).unwrap_or_default());
+                let grouped = group.map(|(_, part)| part.extent);
+                unwritten.push(Unwritten { position, grouped });
+            }
+
             // Take the guard under the ledger's lock, while the ledger still refers to the files, so that no sweep deletes them.
-            let existing = self.attachments.hold(files.iter().map(|file| file.name.clone()));
-            (files, is_unchanged, group.map(|(_, part)| part.extent), existing)
+            let names = files.iter().flatten().map(|file| file.name.clone());
+            vec![self.attachments.hold(names)]
         };
-        let complete = unchanged || grouped.is_some_and(|grouped| grouped == Extent::of(&lent));
-        let lent: Arc<[ArchivedEpoch]> = Arc::new([lent]);
-        let mut held = vec![existing];
-        if !complete {
-            let (names, epochs, cluster) = (self.names(&lent, pace).await?, Arc::clone(&lent), self.cluster);
-            let encode = move || format::encode(&epochs[0], grouped, cluster, &names);
-            let encoded = raft::spawn_background(pace, encode).await??;
-            files.extend(self.write(encoded, &mut held).await?);
+
+        // The group's files may have all of an epoch. Finding that out takes hashing, so the ledger is unlocked first.
+        unwritten.retain(|one| {
+            one.grouped
+                .is_none_or(|grouped| grouped != Extent::of(&epochs[one.position]))
+        });
+
+        let epochs: Arc<[ArchivedEpoch]> = epochs.into();
+        if !unwritten.is_empty() {
+            let positions: Vec<usize> = unwritten.iter().map(|one| one.position).collect();
+            let encoded = self.encode_batch(&epochs, unwritten, pace).await?;
+            let written = self.write(encoded, &mut held).await?;
+            for (position, own) in positions.iter().zip(written.chunks(format::TABLES.len())) {
+                files[*position].extend_from_slice(own);
+            }
+            self.written.fetch_add(positions.len() as u64, Ordering::Relaxed);
         }
-        let evicted = self.evict(Arc::clone(&lent), files).await;
+
+        let evicted = self.evict(Arc::clone(&epochs), files).await;
         drop(held);
-        tracing::debug!(%epoch, evicted, "archived");
-        // This may be the last reference to the epoch's book, which is slow to free, so drop it in the background.
-        raft::spawn_background(pace, || drop(lent)).await
+        tracing::debug!(epochs = epochs.len(), evicted, "archived");
+
+        // These may be the last references to the books, and large ones are slow to free.
+        compute(rows(&epochs), pace, || drop(epochs)).await
+    }
+
+    /// The files of each of the `unwritten` epochs in turn.
+    async fn encode_batch(
+        &self,
+        epochs: &Arc<[ArchivedEpoch]>,
+        unwritten: Vec<Unwritten>,
+        pace: Priority,
+    ) -> io::Result<Vec<(Attachment, Bytes)>> {
+        let names = self.names(epochs, pace).await?;
+        let work = rows(epochs) + unwritten.len() * ROWS_PER_ENCODING;
+
+        let epochs = Arc::clone(epochs);
+        let cluster = self.cluster;
+        let encode = move || {
+            let mut files = Vec::new();
+            for Unwritten { position, grouped } in unwritten {
+                files.extend(format::encode(&epochs[position], grouped, cluster, &names)?);
+            }
+            Ok(files)
+        };
+        compute(work, pace, encode).await?
     }
 
     /// Writes a group as it was planned, and evicts those of its epochs that haven't changed since.
@@ -128,6 +188,7 @@ impl Archive {
             self.cluster,
         );
         let encoded = raft::spawn_background(pace, move || group::encode(&shared, cluster, &names)).await??;
+
         // Check that the group is still due: a snapshot installed meanwhile may have archived these epochs in other files.
         if status::read(&self.ledger).is_next_group(&epochs) {
             let mut held = Vec::new();
@@ -138,23 +199,24 @@ impl Archive {
                     .add_group(&epochs, files.clone(), encoded.parts)
             };
             if raft::block_in_place(add) {
-                let evicted = self.evict(Arc::clone(&epochs), files).await;
+                let evicted = self.evict(Arc::clone(&epochs), vec![files; epochs.len()]).await;
                 tracing::debug!(epochs = epochs.len(), evicted, "archived a group");
             }
         }
-        raft::spawn_background(pace, || drop(epochs)).await
+
+        compute(rows(&epochs), pace, || drop(epochs)).await
     }
 
     /// Scans each epoch. Those that the last checkpoint has hashed aren't hashed again.
     async fn scan(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<Vec<ArchivedEpoch>> {
-        let digests = self.checkpoints.digests.lock().clone();
-        raft::spawn_background(pace, move || digests.scan(epochs)).await
+        let digests = self.checkpoints.digests.lock().subset(&epochs);
+        compute(rows(&epochs), pace, move || digests.scan(epochs)).await
     }
 
     /// Looks up the assets and contracts that these epochs mention.
     async fn names(&self, epochs: &Arc<[ArchivedEpoch]>, pace: Priority) -> io::Result<Names> {
         let epochs = Arc::clone(epochs);
-        let mut names = raft::spawn_background(pace, move || Names::meet(&epochs)).await?;
+        let mut names = compute(rows(&epochs), pace, move || Names::meet(&epochs)).await?;
         raft::block_in_place(|| names.learn(&self.ledger));
         Ok(names)
     }
@@ -165,17 +227,14 @@ impl Archive {
         encoded: Vec<(Attachment, Bytes)>,
         held: &mut Vec<AttachmentGuard>,
     ) -> io::Result<Vec<ArchiveFile>> {
-        let mut files = Vec::new();
-        for (attachment, content) in encoded {
-            held.push(self.attachments.write(&attachment, content).await?);
-            files.push(file(&attachment));
-        }
+        let files = encoded.iter().map(|(attachment, _)| file(attachment)).collect();
+        held.extend(self.attachments.write_all(encoded).await?);
         Ok(files)
     }
 
     /// Evicts the unchanged ones of these epochs while no entry is about to be applied: now, or right after the current batch.
     /// Returns their number.
-    async fn evict(&self, epochs: Arc<[ArchivedEpoch]>, files: Vec<ArchiveFile>) -> usize {
+    async fn evict(&self, epochs: Arc<[ArchivedEpoch]>, files: Vec<Vec<ArchiveFile>>) -> usize {
         let (told, answer) = oneshot::channel();
         *self.leaving.lock() = Some(PendingEviction { epochs, files, told });
         {
@@ -186,6 +245,42 @@ impl Archive {
         }
         answer.await.unwrap_or(0)
     }
+}
+
+/// The oldest epochs that join no group and can be evicted, as many as fit into a batch.
+fn next_batch(ledger: &Ledger) -> Vec<ArchivedEpoch> {
+    let mut batch = Vec::new();
+    let mut total = 0;
+    for archived in ledger.released_epochs().take(MAX_BATCH_EPOCHS) {
+        total += rows_of(&archived);
+        if total > MAX_BATCH_ROWS && !batch.is_empty() {
+            break;
+        }
+        batch.push(archived);
+    }
+    batch
+}
+
+fn rows(epochs: &[ArchivedEpoch]) -> usize {
+    epochs.iter().map(rows_of).sum()
+}
+
+/// The number of an epoch's statements and seals, plus the weight of its clearings.
+fn rows_of(archived: &ArchivedEpoch) -> usize {
+    let cleared: usize = archived.clearings().map(|record| record.cleared.weight()).sum();
+    archived.len() + archived.seal_count() + cleared
+}
+
+/// Does work on this many rows, on a thread of its own unless they are few.
+async fn compute<T: Send + 'static>(
+    rows: usize,
+    pace: Priority,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<T> {
+    if rows <= MAX_INLINE_ROWS {
+        return Ok(work());
+    }
+    raft::spawn_background(pace, work).await
 }
 
 /// Waits for the replica to start. Returns `None` if it failed to.

@@ -1,7 +1,7 @@
 //! Dry runs of sealing. An archived epoch is read for one, but neither loaded nor cached.
 
 use ledger::{DryRun, Epoch, Outstanding, Revision};
-use raft::{AttachmentError, AttachmentReader};
+use raft::AttachmentError;
 
 use super::Archive;
 
@@ -10,7 +10,7 @@ impl Archive {
     pub(crate) async fn dry_run(&self, epoch: Epoch) -> Result<(DryRun, Revision), AttachmentError> {
         // Retry if the epoch is corrected or evicted while its files are being read.
         loop {
-            let read = self.read_epoch(epoch, AttachmentReader::Guest).await?;
+            let read = self.read_epoch(epoch).await?;
             let ledger = self.view.read();
             let current = read
                 .as_ref()

@@ -24,15 +24,10 @@ pub(crate) async fn forge(
     let (cluster, mut epochs) = (ledger.cluster(), Vec::new());
     let archived: Vec<_> = ledger.archived_epochs().map(|(epoch, _)| epoch).collect();
     for epoch in archived {
-        let mut tables = Vec::new();
-        for source in Source::all(&ledger, epoch).unwrap_or_default() {
-            tables.push(
-                source
-                    .read(store, AttachmentReader::Guest)
-                    .await
-                    .map_err(io::Error::other)?,
-            );
-        }
+        let sources = Source::all(&ledger, epoch).unwrap_or_default();
+        let tables = Source::read_all(&sources, store, AttachmentReader::Guest)
+            .await
+            .map_err(io::Error::other)?;
         epochs.push(format::decode(epoch, ledger.bounds(), &tables)?);
     }
     epochs.iter_mut().for_each(forgery::archived_balance);

@@ -22,6 +22,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::io;
+use std::sync::OnceLock;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -117,18 +118,24 @@ pub(super) fn encode(
     let prefix = format!("{:0>13}{late}", archived.epoch());
     let tables = TABLES
         .into_iter()
-        .zip(tables(&layouts()?, archived, grouped, cluster, names)?);
+        .zip(tables(layouts()?, archived, grouped, cluster, names)?);
     Ok(tables
         .map(|(table, file)| named(&prefix, table, file.content.into()))
         .collect())
 }
 
-/// The layouts of the [`TABLES`].
-pub(super) fn layouts() -> io::Result<[Layout; 2]> {
-    Ok([
+/// The layouts of the [`TABLES`], which are parsed once.
+pub(super) fn layouts() -> io::Result<&'static [Layout; 2]> {
+    static LAYOUTS: OnceLock<[Layout; 2]> = OnceLock::new();
+    if let Some(layouts) = LAYOUTS.get() {
+        return Ok(layouts);
+    }
+
+    let layouts = [
         Layout::lean(STATEMENTS, &["from", "to", "kind", "label"], &[], "epoch")?,
         Layout::lean(SEALS, &[], &["digest", "root"], "epoch")?,
-    ])
+    ];
+    Ok(LAYOUTS.get_or_init(|| layouts))
 }
 
 /// Sizes that an epoch's [`TABLES`] rarely exceed.

@@ -40,7 +40,7 @@ pub(super) fn encode(epochs: &[ArchivedEpoch], cluster: ClusterId, names: &Names
     });
     let mut parts = Vec::with_capacity(epochs.len());
     for archived in epochs {
-        let tables = format::tables(&layouts, archived, None, cluster, names)?;
+        let tables = format::tables(layouts, archived, None, cluster, names)?;
         for ((_, file, ranges), table) in joined.iter_mut().zip(tables) {
             ranges.push(file.push(table)?);
         }

@@ -17,7 +17,7 @@ use ledger::{Digest, Epoch};
 use raft::{AttachmentError, AttachmentReader};
 
 use super::source::{Source, attachment};
-use super::{Archive, format};
+use super::{Archive, INLINE_BYTES, format};
 use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
 
 /// The maximum number of bytes of archived epochs that one bill may read.
@@ -28,6 +28,23 @@ const WHOLE_FILE_BYTES: u64 = 32 << 20;
 
 /// The files of the group that was read last, by their place among an epoch's tables.
 pub(super) type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
+
+/// Lets other tasks run during a long series of epochs. Yielding after each small one would cost as much as reading it.
+#[derive(Default)]
+pub(super) struct YieldBudget {
+    bytes: usize,
+}
+
+impl YieldBudget {
+    /// Counts an epoch with these tables.
+    pub(super) async fn spend(&mut self, contents: &[Bytes]) {
+        self.bytes += contents.iter().map(Bytes::len).sum::<usize>();
+        if self.bytes > INLINE_BYTES {
+            self.bytes = 0;
+            tokio::task::yield_now().await;
+        }
+    }
+}
 
 impl Archive {
     /// The proof of a bill, without confirmations; `None` before the genesis.
@@ -49,7 +66,10 @@ impl Archive {
             let why = format!("a bill may read {most} MiB of the archive, and this one needs {needed}");
             return Ok(Err(TooLarge(why)));
         }
-        let (mut draft, mut group) = (Draft::new(query), GroupFiles::new());
+
+        let mut draft = Draft::new(query);
+        let mut group = GroupFiles::new();
+        let mut budget = YieldBudget::default();
         for epoch in epochs {
             let found = {
                 let ledger = self.view.read();
@@ -59,9 +79,14 @@ impl Archive {
                 }
             };
             let journal = match found {
-                Ok(journal) => journal,
+                Ok(journal) => {
+                    tokio::task::yield_now().await;
+                    journal
+                }
                 Err((_held, tables, number)) => {
                     let contents = self.read_grouped(&tables, &mut group).await?;
+                    budget.spend(&contents).await;
+
                     let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
                     raft::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
                 }
@@ -70,8 +95,8 @@ impl Archive {
             if let Err(too_large) = raft::block_in_place_if(is_large, || draft.add(journal)) {
                 return Ok(Err(too_large));
             }
-            tokio::task::yield_now().await;
         }
+
         Ok(Ok(raft::block_in_place(|| draft.finish(&self.view.read()))))
     }
 
@@ -82,19 +107,25 @@ impl Archive {
     ) -> Result<Vec<Bytes>, AttachmentError> {
         let mut contents = Vec::with_capacity(tables.len());
         for (place, table) in tables.iter().enumerate() {
-            let (file, guest) = (&table.file, AttachmentReader::Guest);
+            let file = &table.file;
             let Some(range) = table.range().filter(|_| file.bytes <= WHOLE_FILE_BYTES) else {
-                contents.push(table.read(&self.attachments, guest).await?);
-                continue;
+                break;
             };
             let whole = match group.get(&place) {
                 Some((digest, whole)) if *digest == file.digest => whole.clone(),
-                _ => self.attachments.read(&attachment(file), guest).await?,
+                _ => {
+                    self.attachments
+                        .read(&attachment(file), AttachmentReader::Guest)
+                        .await?
+                }
             };
             // Slicing can't panic: the read has verified the file's length, and all ranges lie within it.
             contents.push(whole.slice(range));
             group.insert(place, (file.digest, whole));
         }
+
+        let rest = &tables[contents.len()..];
+        contents.extend(self.read(rest, AttachmentReader::Guest).await?);
         Ok(contents)
     }
 

@@ -21,12 +21,13 @@ mod format;
 mod group;
 mod history;
 mod journals;
+mod loading;
 mod metered;
 pub(crate) mod observations;
 mod pass;
 mod source;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -81,6 +82,8 @@ pub(crate) struct Archive {
     leaving: Mutex<Option<PendingEviction>>,
     /// The number of archived epochs, and their files' size in bytes.
     archived: CachedCount<(u64, u64)>,
+    /// See [`Archive::take_written`].
+    written: AtomicU64,
     loads: AtomicU64,
     thaws: AtomicU64,
     waits: AtomicU64,
@@ -91,10 +94,14 @@ pub(crate) struct Archive {
 /// The capacity of the exchange cache, in entries.
 const REMEMBERED: usize = 10_000;
 
-/// Archived epochs with the same files that wait to be evicted from memory.
+/// Tables up to this size are decoded within a few milliseconds, for which the executor's other tasks can wait.
+const INLINE_BYTES: usize = 128 << 10;
+
+/// Archived epochs that wait to be evicted from memory.
 struct PendingEviction {
     epochs: Arc<[ArchivedEpoch]>,
-    files: Vec<ArchiveFile>,
+    /// The files of each epoch.
+    files: Vec<Vec<ArchiveFile>>,
     /// Receives the number of evicted epochs.
     told: oneshot::Sender<usize>,
 }
@@ -148,6 +155,7 @@ impl Archive {
             at_work: AtomicBool::new(false),
             full: watch::Sender::new(false),
             leaving: Mutex::default(),
+            written: AtomicU64::new(0),
             loads: AtomicU64::new(0),
             thaws: AtomicU64::new(0),
             waits: AtomicU64::new(0),
@@ -238,9 +246,10 @@ impl Archive {
         let Some(PendingEviction { epochs, files, told }) = self.leaving.lock().take() else {
             return;
         };
+
         let mut evicted = 0;
-        for archived in epochs.iter() {
-            if ledger.evict(archived, files.clone()) {
+        for (archived, files) in epochs.iter().zip(files) {
+            if ledger.evict(archived, files) {
                 evicted += 1;
                 self.feed(ApplyEvent::Evicted {
                     index: ledger.applied().unwrap_or(0),
@@ -248,6 +257,7 @@ impl Archive {
                 });
             }
         }
+
         // Drop this reference before replying, so that the archiver does the slow freeing of the books. Sending fails only if it has
         // stopped.
         drop(epochs);
@@ -278,51 +288,15 @@ impl Archive {
         }
     }
 
-    /// Loads archived epochs into memory for an entry that needs them.
-    ///
-    /// # Errors
-    /// A disk operation failed, or a file is damaged and no other node supplied it. Either stops the replica.
-    pub(crate) async fn load(&self, epochs: BTreeSet<Epoch>) -> io::Result<()> {
-        for epoch in epochs {
-            // Retry, because concurrent readers may add the epoch to the cache, or evict it, between this check and `read_epoch`.
-            let archived = loop {
-                let (shown, is_archived) = {
-                    let ledger = self.ledger.read();
-                    (ledger.cached_epoch(epoch), ledger.archived_bytes(epoch).is_some())
-                };
-                if shown.is_some() || !is_archived {
-                    break shown;
-                }
-                if let Some((archived, _)) = self
-                    .read_epoch(epoch, AttachmentReader::Machine)
-                    .await
-                    .map_err(fatal)?
-                {
-                    break Some(Arc::new(archived));
-                }
-            };
-            let Some(archived) = archived else { continue };
-            let loaded = self.ledger.write().load(&archived);
-            drop(archived);
-            if loaded {
-                self.thaws.fetch_add(1, Ordering::Relaxed);
-                self.loaded.store(true, Ordering::Release);
-                tracing::debug!(%epoch, "loaded from the archive");
-                let ledger = self.ledger.read();
-                self.feed(ApplyEvent::Loaded {
-                    index: ledger.applied().unwrap_or(0),
-                    epoch,
-                    export: ledger.export_epoch(epoch),
-                });
-            }
-        }
-        Ok(())
+    /// The number of epochs that got files of their own since the last call. A restart writes them again unless a snapshot has them.
+    pub(crate) fn take_written(&self) -> u64 {
+        self.written.swap(0, Ordering::Relaxed)
     }
 
     /// Makes an epoch readable.
     pub(crate) async fn show(&self, epoch: Epoch) -> Result<(), AttachmentError> {
         let _alone = self.loading.lock().await;
-        if let Some((archived, files)) = self.read_epoch(epoch, AttachmentReader::Guest).await? {
+        if let Some((archived, files)) = self.read_epoch(epoch).await? {
             let most = self.limits.cache_statements;
             raft::block_in_place(|| {
                 let gone = self
@@ -376,62 +350,7 @@ impl Archive {
     }
 
     async fn read(&self, tables: &[Source], reader: AttachmentReader) -> Result<Vec<Bytes>, AttachmentError> {
-        let mut contents = Vec::with_capacity(tables.len());
-        for table in tables {
-            contents.push(table.read(&self.attachments, reader).await?);
-        }
-        Ok(contents)
-    }
-
-    /// Reads an epoch from its files; `None` if it is in memory.
-    async fn read_epoch(
-        &self,
-        epoch: Epoch,
-        reader: AttachmentReader,
-    ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
-        let (tables, bounds, digest, held) = {
-            let ledger = self.view.read();
-            let Some(tables) = Source::all(&ledger, epoch) else {
-                return Ok(None);
-            };
-            let held = self.hold(&tables);
-            let digest = ledger.archived_epoch(epoch).and_then(|(_, digest)| digest);
-            (tables, ledger.bounds(), digest, held)
-        };
-        let contents = self.read(&tables, reader).await?;
-        drop(held);
-        let files: Vec<ArchiveFile> = tables.into_iter().map(|table| table.file).collect();
-        self.loads.fetch_add(1, Ordering::Relaxed);
-        let decoded = raft::block_in_place(|| format::decode(epoch, bounds, &contents));
-        let decoded = decoded.and_then(|archived| match digest.is_none() || digest == archived.digest() {
-            true => Ok(archived),
-            false => Err(io::Error::other(format!(
-                "epoch {epoch} doesn't have the digest that the ledger recorded"
-            ))),
-        });
-        match decoded {
-            Ok(archived) => Ok(Some((archived, files))),
-            // The checksums match, so the files were written like this, and fetching a peer's copy wouldn't help.
-            Err(error) => {
-                let names: Vec<&str> = files.iter().map(|file| file.name.as_str()).collect();
-                Err(AttachmentError::Disk(io::Error::new(
-                    io::ErrorKind::InvalidData,
-                    format!("archive/{}: {error}", names.join(", archive/")),
-                )))
-            }
-        }
-    }
-}
-
-/// Converts a read error of the state machine, which stops the node. Only text leaves a process that exits, so a file that couldn't be
-/// repaired is also named in a fixed form for programs: `[archive_file_lost=NAME]`.
-fn fatal(why: AttachmentError) -> io::Error {
-    match why {
-        AttachmentError::Disk(error) => error,
-        AttachmentError::Damaged { ref name, .. } => io::Error::new(
-            io::ErrorKind::InvalidData,
-            format!("{why} [archive_file_lost={name}]"),
-        ),
+        Source::read_all(tables, &self.attachments, reader).await
     }
 }
 

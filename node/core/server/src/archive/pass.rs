@@ -7,7 +7,7 @@ use ledger::{Epoch, Ledger};
 use raft::AttachmentError;
 
 use super::Archive;
-use super::journals::GroupFiles;
+use super::journals::{GroupFiles, YieldBudget};
 use super::source::Source;
 
 pub(super) enum EpochData<'a> {
@@ -27,6 +27,7 @@ impl Archive {
         visit: &mut Visitor<'_>,
     ) -> Result<(), AttachmentError> {
         let mut group = GroupFiles::new();
+        let mut budget = YieldBudget::default();
         for epoch in epochs {
             let archived = {
                 let ledger = self.view.read();
@@ -41,8 +42,10 @@ impl Archive {
                 let contents = self.read_grouped(&tables, &mut group).await?;
                 let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
                 raft::block_in_place_if(is_large, || visit(epoch, EpochData::Archived(&contents)))?;
+                budget.spend(&contents).await;
+            } else {
+                tokio::task::yield_now().await;
             }
-            tokio::task::yield_now().await;
         }
         Ok(())
     }

@@ -8,6 +8,7 @@ use ledger::{Digest, Epoch, Ledger};
 use raft::{Attachment, AttachmentError, AttachmentReader, Attachments};
 
 /// The location of one table of an archived epoch.
+#[derive(Clone)]
 pub(super) struct Source {
     pub(super) file: ArchiveFile,
     /// The table's slice of a group's file; `None` if it is the whole file.
@@ -44,22 +45,29 @@ impl Source {
         Some(start..start + usize::try_from(slice.table_bytes).ok()?)
     }
 
-    /// Reads and checks the table.
-    pub(super) async fn read(
-        &self,
+    /// Reads and checks these tables.
+    pub(super) async fn read_all(
+        tables: &[Source],
         attachments: &Attachments,
         reader: AttachmentReader,
-    ) -> Result<Bytes, AttachmentError> {
-        let file = attachment(&self.file);
-        let Some(slice) = self.slice else {
-            return attachments.read(&file, reader).await;
+    ) -> Result<Vec<Bytes>, AttachmentError> {
+        let part = |table: &Source| {
+            let range = match table.slice {
+                Some(slice) => slice.offset..slice.offset + slice.bytes,
+                None => 0..table.file.bytes,
+            };
+            (attachment(&table.file), range, table.digest().0)
         };
-        let range = slice.offset..slice.offset + slice.bytes;
-        let mut content = attachments
-            .read_range(&file, range, slice.digest.0, reader)
-            .await?;
-        content.truncate(usize::try_from(slice.table_bytes).unwrap_or(usize::MAX));
-        Ok(content)
+        let parts = tables.iter().map(part).collect();
+        let mut contents = attachments.read_all(parts, reader).await?;
+
+        // The last slice of a group's file also has that file's footer.
+        for (table, content) in tables.iter().zip(&mut contents) {
+            if let Some(range) = table.range() {
+                content.truncate(range.len());
+            }
+        }
+        Ok(contents)
     }
 }
 

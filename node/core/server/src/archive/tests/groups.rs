@@ -13,10 +13,10 @@ use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, 
 use crate::archive::file_set::FileSet;
 
 /// A ledger with an archive.
-struct Node {
+pub(super) struct Node {
     solo: Solo,
-    archive: Archive,
-    directory: tempfile::TempDir,
+    pub(super) archive: Archive,
+    pub(super) directory: tempfile::TempDir,
 }
 
 impl Node {
@@ -35,7 +35,7 @@ impl Node {
     }
 
     /// A node with groups of four epochs.
-    fn small() -> Node {
+    pub(super) fn small() -> Node {
         Node::new(Archiving {
             after_epochs: 4,
             ..Archiving::default()
@@ -43,7 +43,7 @@ impl Node {
     }
 
     /// Applies and certifies an entry like the state machine does. The archiver doesn't run.
-    async fn act(&mut self, actions: Vec<Action>) {
+    pub(super) async fn act(&mut self, actions: Vec<Action>) {
         for action in &actions {
             let needed = self.archive.ledger.read().needs_of(action);
             self.archive.load(needed).await.expect("a disk");
@@ -55,17 +55,17 @@ impl Node {
         self.archive.plan(&mut ledger);
     }
 
-    async fn book(&mut self, at: u64, energy: i64) {
+    pub(super) async fn book(&mut self, at: u64, energy: i64) {
         self.act(vec![settle("pv", at, energy), seal(at)]).await;
     }
 
-    async fn archive(&self) {
+    pub(super) async fn archive(&self) {
         let (_sender, ready) = watch::channel(Some(0));
         self.archive.archive_all(&ready).await.expect("a disk");
     }
 
     /// Seals one epoch after the other, with an archiver that keeps up.
-    async fn live(&mut self, epochs: Range<u64>) {
+    pub(super) async fn live(&mut self, epochs: Range<u64>) {
         for at in epochs {
             self.act(vec![settle("load", at, -7)]).await;
             self.book(at, 100).await;
@@ -79,12 +79,12 @@ impl Node {
         self.archive.restored(&mut ledger);
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         self.directory.path().join("archive").join(name)
     }
 
     /// The names of the files on disk.
-    fn files(&self) -> BTreeSet<String> {
+    pub(super) fn files(&self) -> BTreeSet<String> {
         let files = std::fs::read_dir(self.path("")).expect("the archive");
         let name = |file: std::fs::DirEntry| file.file_name().to_string_lossy().into_owned();
         files.map(|file| name(file.expect("a file"))).collect()
@@ -100,7 +100,7 @@ impl Node {
         self.files().iter().filter_map(short).collect()
     }
 
-    fn content(&self, name: &str) -> Bytes {
+    pub(super) fn content(&self, name: &str) -> Bytes {
         std::fs::read(self.path(name)).expect("a file").into()
     }
 
@@ -111,7 +111,7 @@ impl Node {
     }
 
     /// The snapshot after loading every epoch.
-    async fn whole_state(&self) -> Vec<u8> {
+    pub(super) async fn whole_state(&self) -> Vec<u8> {
         let epochs = self
             .archive
             .ledger
@@ -290,6 +290,19 @@ async fn an_epoch_that_was_loaded_but_not_changed_gets_no_supplement() {
     node.archive().await;
     assert_eq!(node.layout(), ["4-7"]);
     assert_eq!(node.archive.status().epochs, 4);
+}
+
+/// A name has the start of its file's SHA-256. If one changes, for example with the Parquet library, then nodes of different releases
+/// can't repair each other's files.
+#[tokio::test]
+async fn every_kind_of_file_keeps_its_released_bytes() {
+    let mut node = Node::small();
+    node.live(3..14).await;
+    node.book(5, 11).await;
+    node.archive().await;
+
+    let expected = ["GOLDEN"];
+    assert_eq!(Vec::from_iter(node.files()), expected);
 }
 
 /// Otherwise they couldn't repair each other's files.

@@ -1,5 +1,6 @@
 //! Archive files round-trip, and damage is detected.
 
+mod corrections;
 mod groups;
 
 use std::collections::BTreeMap;

@@ -1,0 +1,163 @@
+//! Decodes archived epochs from their files, for the entries that change them and for readers.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
+use ledger::state::snapshot::Bounds;
+use ledger::{Digest, Epoch, Ledger};
+use raft::{AttachmentError, AttachmentGuard, AttachmentReader};
+
+use super::source::Source;
+use super::{Archive, INLINE_BYTES, format};
+use crate::runtime::feed::ApplyEvent;
+
+/// No further epoch is read together with tables of this size.
+const BATCH_BYTES: u64 = 1 << 20;
+
+/// What is needed to read an archived epoch without the ledger.
+struct StoredEpoch {
+    epoch: Epoch,
+    tables: Vec<Source>,
+    bounds: Bounds,
+    digest: Option<Digest>,
+    _held: AttachmentGuard,
+}
+
+impl StoredEpoch {
+    fn decode(&self, contents: &[Bytes]) -> io::Result<ArchivedEpoch> {
+        let epoch = self.epoch;
+        let archived =
+            format::decode(epoch, self.bounds, contents).map_err(|error| self.invalid(&error.to_string()))?;
+
+        if self.digest.is_some() && self.digest != archived.digest() {
+            return Err(self.invalid(&format!(
+                "epoch {epoch} doesn't have the digest that the ledger recorded"
+            )));
+        }
+        Ok(archived)
+    }
+
+    /// The checksums match, so the files were written like this, and fetching a peer's copy wouldn't help.
+    fn invalid(&self, why: &str) -> io::Error {
+        let names: Vec<&str> = self.tables.iter().map(|table| table.file.name.as_str()).collect();
+        let message = format!("archive/{}: {why}", names.join(", archive/"));
+        io::Error::new(io::ErrorKind::InvalidData, message)
+    }
+}
+
+impl Archive {
+    /// Loads archived epochs into memory for the entries that need them.
+    ///
+    /// # Errors
+    /// A disk operation failed, or a file is damaged and no other node supplied it. Either stops the replica.
+    pub(crate) async fn load(&self, mut epochs: BTreeSet<Epoch>) -> io::Result<()> {
+        while !epochs.is_empty() {
+            let mut decoded = Vec::new();
+            let mut stored = Vec::new();
+            {
+                // Under one lock, each archived epoch is either cached or not, whatever concurrent readers do.
+                let ledger = self.ledger.read();
+                let mut bytes = 0;
+                while bytes < BATCH_BYTES
+                    && let Some(epoch) = epochs.pop_first()
+                {
+                    bytes += ledger.archived_bytes(epoch).unwrap_or(0);
+                    decoded.extend(ledger.cached_epoch(epoch));
+                    stored.extend(self.locate(&ledger, epoch));
+                }
+            }
+
+            let read = self.read_epochs(&stored, AttachmentReader::Machine).await;
+            decoded.extend(read.map_err(fatal)?.into_iter().map(Arc::new));
+            self.make_resident(decoded);
+        }
+        Ok(())
+    }
+
+    /// Gives epochs back to the ledger and to the actors.
+    fn make_resident(&self, epochs: Vec<Arc<ArchivedEpoch>>) {
+        let mut loaded = Vec::new();
+        for archived in epochs {
+            if self.ledger.write().load(&archived) {
+                loaded.push(archived.epoch());
+            }
+        }
+
+        // Export only now. An export shares the contracts, so each further load would copy them.
+        let ledger = self.ledger.read();
+        for epoch in loaded {
+            self.thaws.fetch_add(1, Ordering::Relaxed);
+            self.loaded.store(true, Ordering::Release);
+            tracing::debug!(%epoch, "loaded from the archive");
+            self.feed(ApplyEvent::Loaded {
+                index: ledger.applied().unwrap_or(0),
+                epoch,
+                export: ledger.export_epoch(epoch),
+            });
+        }
+    }
+
+    /// Reads an epoch from its files for a client; `None` if it is in memory.
+    pub(super) async fn read_epoch(
+        &self,
+        epoch: Epoch,
+    ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
+        let Some(stored) = self.locate(&self.view.read(), epoch) else {
+            return Ok(None);
+        };
+
+        let files = stored.tables.iter().map(|table| table.file.clone()).collect();
+        let mut read = self.read_epochs(&[stored], AttachmentReader::Guest).await?;
+        Ok(read.pop().map(|archived| (archived, files)))
+    }
+
+    /// Finds an epoch's tables and protects their files; `None` if it is in memory.
+    fn locate(&self, ledger: &Ledger, epoch: Epoch) -> Option<StoredEpoch> {
+        let tables = Source::all(ledger, epoch)?;
+        Some(StoredEpoch {
+            epoch,
+            bounds: ledger.bounds(),
+            digest: ledger.archived_epoch(epoch).and_then(|(_, digest)| digest),
+            _held: self.hold(&tables),
+            tables,
+        })
+    }
+
+    async fn read_epochs(
+        &self,
+        epochs: &[StoredEpoch],
+        reader: AttachmentReader,
+    ) -> Result<Vec<ArchivedEpoch>, AttachmentError> {
+        let tables: Vec<Source> = epochs.iter().flat_map(|stored| stored.tables.clone()).collect();
+        let contents = self.read(&tables, reader).await?;
+        self.loads.fetch_add(epochs.len() as u64, Ordering::Relaxed);
+
+        let is_large = contents.iter().map(Bytes::len).sum::<usize>() > INLINE_BYTES;
+        raft::block_in_place_if(is_large, || {
+            let mut decoded = Vec::with_capacity(epochs.len());
+            let mut rest = &contents[..];
+            for stored in epochs {
+                let (own, others) = rest.split_at(stored.tables.len());
+                decoded.push(stored.decode(own)?);
+                rest = others;
+            }
+            Ok(decoded)
+        })
+    }
+}
+
+/// Converts a read error of the state machine, which stops the node. Only text leaves a process that exits, so a file that couldn't be
+/// repaired is also named in a fixed form for programs: `[archive_file_lost=NAME]`.
+fn fatal(why: AttachmentError) -> io::Error {
+    match why {
+        AttachmentError::Disk(error) => error,
+        AttachmentError::Damaged { ref name, .. } => io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("{why} [archive_file_lost={name}]"),
+        ),
+    }
+}
