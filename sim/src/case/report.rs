@@ -9,7 +9,7 @@ use serde::ser::SerializeMap as _;
 use serde::{Serialize, Serializer};
 
 use super::deliveries::Deliveries;
-use crate::env::world::{AMID_CHANGE, World};
+use crate::env::world::{AMID_BATCH, AMID_CHANGE, World};
 use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::program::ProgramReport;
 use crate::support::trace::{self, Origin};
@@ -92,6 +92,7 @@ impl Report {
             ("a crash amid a change to the log's segments", "log"),
             ("a crash amid a change to the snapshots", "snapshot"),
             ("a crash amid a change of voters", AMID_CHANGE),
+            ("a power cut amid a batch of archive files", AMID_BATCH),
         ] {
             let interrupted = world.cut_short().iter().filter(|path| path.starts_with(dir));
             report.count(state, interrupted.count() as u64);

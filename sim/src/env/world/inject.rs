@@ -57,6 +57,13 @@ impl World {
         }
     }
 
+    /// Whether a node has more unfinished archive files than the two of one epoch or group.
+    fn is_writing_batch(&mut self, node: u64) -> bool {
+        let is_draft = |(path, _): &(String, u64)| path.starts_with("archive/") && path.ends_with(".draft");
+        self.node(node)
+            .is_some_and(|host| host.disk().files().into_iter().filter(is_draft).count() > 2)
+    }
+
     /// Injects a fault, unless it would have no effect.
     pub(super) fn inject(&mut self, fault: &Fault) -> io::Result<()> {
         if let Fault::OnLeader(_, lasts_ms) = fault {
@@ -175,7 +182,12 @@ impl World {
 
             // Processes, clocks and keys.
             Fault::CrashAtChange => self.pending_change_crashes += 1,
-            Fault::Crash { node, silent, loss } => self.on(*node, |host| host.crash(*silent, *loss)),
+            Fault::Crash { node, silent, loss } => {
+                if loss.is_some() && self.is_writing_batch(*node) {
+                    self.cut_short.push(super::AMID_BATCH.into());
+                }
+                self.on(*node, |host| host.crash(*silent, *loss));
+            }
             Fault::Pause(node, ms) => self.pause(*ms, |id| id == *node),
             Fault::Restart(node) => {
                 let until = self.time.now_ms() + super::SHUTDOWN_TIMEOUT_MS;

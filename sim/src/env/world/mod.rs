@@ -29,6 +29,8 @@ const SHUTDOWN_TIMEOUT_MS: u64 = 10_000;
 
 /// The entry in [`World::cut_short`] for a leader that crashed during a membership change.
 pub const AMID_CHANGE: &str = "a change of voters";
+/// The entry in [`World::cut_short`] for a node that lost power while several epochs' archive files were unfinished.
+pub(crate) const AMID_BATCH: &str = "a batch of archive files";
 
 /// The id of the clients' machine, well above all node ids.
 pub const CLIENTS: u64 = 200;
@@ -287,7 +289,8 @@ impl World {
         self.clean_shutdowns
     }
 
-    /// What each targeted crash interrupted, in order: the path of a file or directory, or [`AMID_CHANGE`].
+    /// What each targeted crash interrupted, in order: the path of a file or directory, or [`AMID_CHANGE`]. A power cut amid a
+    /// batch of archive files is listed too.
     pub fn cut_short(&self) -> &[Box<str>] {
         &self.cut_short
     }
