@@ -48,12 +48,13 @@ const SEAL_BYTES: u64 = 200;
 const SEALED_EPOCH_BYTES: u64 = 4 << 10;
 /// The same for writing an epoch to files of its own, as after a correction.
 const WRITTEN_EPOCH_BYTES: u64 = 8 << 10;
-/// The work of sealing after which the rest of a batch is applied off the async executor.
-const MAX_INLINE_SEALING_BYTES: u64 = 128 << 10;
+
+/// The [size](Ledger::sealing_size) up to which an epoch is sealed on the async executor, which saves a thread switch.
+const MAX_INLINE_SEAL: usize = 256;
 
 /// The total size of preparation steps after which preparation yields to the next batch of entries.
 const PREPARED_PER_BATCH: usize = 16_384;
-/// The size from which a seal or a preparation step runs off the async executor, because it would delay other tasks.
+/// The size from which a preparation step runs off the async executor, because it would delay other tasks.
 const LARGE_STEP: usize = 1024;
 
 /// The state machine of one node.
@@ -156,7 +157,7 @@ impl Machine {
     /// Sealing a large epoch and clearing an order book can take long. They run off the executor, where they can't delay heartbeats.
     fn apply_to_ledger(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Applied {
         let size: usize = sealed_epochs(entry).map(|epoch| ledger.sealing_size(epoch)).sum();
-        if size >= LARGE_STEP {
+        if size > MAX_INLINE_SEAL {
             return raft::block_in_place(|| {
                 if ledger.is_large_seal(entry) {
                     self.view.with_copy(ledger, |ledger| ledger.apply(index, entry))
@@ -239,9 +240,7 @@ impl Machine {
     fn publish(&mut self, ledger: &Ledger, entry: Entry, applied: Applied, entry_bytes: u64) {
         let seals = applied.block.as_ref().map_or(0, |header| u64::from(header.count));
         self.sealing_work += (seals + booked_by_sealing(&applied)) * SEAL_BYTES;
-        if seals > 0 {
-            self.sealing_work += sealed_epochs(&entry).count() as u64 * SEALED_EPOCH_BYTES;
-        }
+        self.sealing_work += sealed_epochs(&entry).count() as u64 * SEALED_EPOCH_BYTES;
         let backlog_bytes = entry_bytes + seals * SEAL_BYTES + cleared_bytes(&applied) as u64;
 
         let applied = Arc::new(applied);
@@ -407,14 +406,14 @@ impl StateMachine for Machine {
 
         let mut certified = false;
         let mut entries = batch.into_iter();
-        let inline_until = self.sealing_work + MAX_INLINE_SEALING_BYTES;
+        let inline_until = self.sealing_work + SEALED_EPOCH_BYTES;
         while self.sealing_work < inline_until
             && let Some(committed) = entries.next()
         {
             certified |= self.apply_committed(&mut ledger, committed);
         }
 
-        // Many small seals would delay heartbeats like a large one. One thread switch serves all that are left.
+        // Many small seals would delay heartbeats like a large one. One thread switch serves all after the first.
         raft::block_in_place_if(entries.len() > 0, || {
             for committed in entries {
                 certified |= self.apply_committed(&mut ledger, committed);

@@ -21,8 +21,8 @@ const MAX_BATCH_EPOCHS: usize = 96;
 /// The maximum number of statements and seals in a batch of several epochs. All its files are in memory at once.
 const MAX_BATCH_ROWS: usize = 20_000;
 
-/// Work on up to this many rows takes a few milliseconds at most, and isn't worth a thread.
-const MAX_INLINE_ROWS: usize = 1024;
+/// Work on up to this many rows takes less than a millisecond, and isn't worth a thread.
+const MAX_INLINE_ROWS: usize = 256;
 /// Encoding an epoch's empty tables takes about as long as this many rows.
 const ROWS_PER_ENCODING: usize = 128;
 

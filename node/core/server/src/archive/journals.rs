@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -15,9 +16,10 @@ use ledger::query::archive_rows::{clearings, shared_leaves};
 use ledger::state::journal::SealRecord;
 use ledger::{Digest, Epoch};
 use raft::{AttachmentError, AttachmentReader};
+use tokio::time::Instant;
 
 use super::source::{Source, attachment};
-use super::{Archive, INLINE_BYTES, format};
+use super::{Archive, format};
 use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
 
 /// The maximum number of bytes of archived epochs that one bill may read.
@@ -30,18 +32,22 @@ const WHOLE_FILE_BYTES: u64 = 32 << 20;
 pub(super) type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
 
 /// Lets other tasks run during a long series of epochs. Yielding after each small one would cost as much as reading it.
-#[derive(Default)]
-pub(super) struct YieldBudget {
-    bytes: usize,
-}
+/// It measures time, because on a busy machine a fixed number of epochs can outlast an election timeout.
+pub(super) struct TimeSlice(Instant);
 
-impl YieldBudget {
-    /// Counts an epoch with these tables.
-    pub(super) async fn spend(&mut self, contents: &[Bytes]) {
-        self.bytes += contents.iter().map(Bytes::len).sum::<usize>();
-        if self.bytes > INLINE_BYTES {
-            self.bytes = 0;
+impl TimeSlice {
+    const LENGTH: Duration = Duration::from_millis(1);
+
+    pub(super) fn start() -> TimeSlice {
+        TimeSlice(Instant::now())
+    }
+
+    pub(super) async fn yield_if_used(&mut self) {
+        // A simulated clock stands still during the work, and there other tasks should interleave after every epoch.
+        let elapsed = self.0.elapsed();
+        if elapsed >= Self::LENGTH || elapsed.is_zero() {
             tokio::task::yield_now().await;
+            *self = TimeSlice::start();
         }
     }
 }
@@ -69,7 +75,7 @@ impl Archive {
 
         let mut draft = Draft::new(query);
         let mut group = GroupFiles::new();
-        let mut budget = YieldBudget::default();
+        let mut slice = TimeSlice::start();
         for epoch in epochs {
             let found = {
                 let ledger = self.view.read();
@@ -79,14 +85,9 @@ impl Archive {
                 }
             };
             let journal = match found {
-                Ok(journal) => {
-                    tokio::task::yield_now().await;
-                    journal
-                }
+                Ok(journal) => journal,
                 Err((_held, tables, number)) => {
                     let contents = self.read_grouped(&tables, &mut group).await?;
-                    budget.spend(&contents).await;
-
                     let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
                     raft::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
                 }
@@ -95,6 +96,7 @@ impl Archive {
             if let Err(too_large) = raft::block_in_place_if(is_large, || draft.add(journal)) {
                 return Ok(Err(too_large));
             }
+            slice.yield_if_used().await;
         }
 
         Ok(Ok(raft::block_in_place(|| draft.finish(&self.view.read()))))

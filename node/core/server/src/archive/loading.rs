@@ -12,11 +12,13 @@ use ledger::{Digest, Epoch, Ledger};
 use raft::{AttachmentError, AttachmentGuard, AttachmentReader};
 
 use super::source::Source;
-use super::{Archive, INLINE_BYTES, format};
+use super::{Archive, format};
 use crate::runtime::feed::ApplyEvent;
 
 /// No further epoch is read together with tables of this size.
 const BATCH_BYTES: u64 = 1 << 20;
+/// Tables up to this size, which are those of a small epoch or two, aren't worth a thread switch.
+const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// What is needed to read an archived epoch without the ledger.
 struct StoredEpoch {
@@ -136,7 +138,7 @@ impl Archive {
         let contents = self.read(&tables, reader).await?;
         self.loads.fetch_add(epochs.len() as u64, Ordering::Relaxed);
 
-        let is_large = contents.iter().map(Bytes::len).sum::<usize>() > INLINE_BYTES;
+        let is_large = contents.iter().map(Bytes::len).sum::<usize>() > MAX_INLINE_BYTES;
         raft::block_in_place_if(is_large, || {
             let mut decoded = Vec::with_capacity(epochs.len());
             let mut rest = &contents[..];

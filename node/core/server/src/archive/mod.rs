@@ -94,9 +94,6 @@ pub(crate) struct Archive {
 /// The capacity of the exchange cache, in entries.
 const REMEMBERED: usize = 10_000;
 
-/// Tables up to this size are decoded within a few milliseconds, for which the executor's other tasks can wait.
-const INLINE_BYTES: usize = 128 << 10;
-
 /// Archived epochs that wait to be evicted from memory.
 struct PendingEviction {
     epochs: Arc<[ArchivedEpoch]>,

@@ -7,7 +7,7 @@ use ledger::{Epoch, Ledger};
 use raft::AttachmentError;
 
 use super::Archive;
-use super::journals::{GroupFiles, YieldBudget};
+use super::journals::{GroupFiles, TimeSlice};
 use super::source::Source;
 
 pub(super) enum EpochData<'a> {
@@ -27,7 +27,7 @@ impl Archive {
         visit: &mut Visitor<'_>,
     ) -> Result<(), AttachmentError> {
         let mut group = GroupFiles::new();
-        let mut budget = YieldBudget::default();
+        let mut slice = TimeSlice::start();
         for epoch in epochs {
             let archived = {
                 let ledger = self.view.read();
@@ -42,10 +42,8 @@ impl Archive {
                 let contents = self.read_grouped(&tables, &mut group).await?;
                 let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
                 raft::block_in_place_if(is_large, || visit(epoch, EpochData::Archived(&contents)))?;
-                budget.spend(&contents).await;
-            } else {
-                tokio::task::yield_now().await;
             }
+            slice.yield_if_used().await;
         }
         Ok(())
     }
