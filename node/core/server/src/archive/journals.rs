@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -15,6 +16,7 @@ use ledger::query::archive_rows::{clearings, shared_leaves};
 use ledger::state::journal::SealRecord;
 use ledger::{Digest, Epoch};
 use raft::{AttachmentError, AttachmentReader};
+use tokio::time::Instant;
 
 use super::source::{Source, attachment};
 use super::{Archive, format};
@@ -28,6 +30,27 @@ const WHOLE_FILE_BYTES: u64 = 32 << 20;
 
 /// The files of the group that was read last, by their place among an epoch's tables.
 pub(super) type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
+
+/// Lets other tasks run during a long series of epochs. Yielding after each small one would cost as much as reading it.
+/// It measures time, because on a busy machine a fixed number of epochs can outlast an election timeout.
+pub(super) struct TimeSlice(Instant);
+
+impl TimeSlice {
+    const LENGTH: Duration = Duration::from_millis(1);
+
+    pub(super) fn start() -> TimeSlice {
+        TimeSlice(Instant::now())
+    }
+
+    pub(super) async fn yield_if_used(&mut self) {
+        // A simulated clock stands still during the work, and there other tasks should interleave after every epoch.
+        let elapsed = self.0.elapsed();
+        if elapsed >= Self::LENGTH || elapsed.is_zero() {
+            tokio::task::yield_now().await;
+            *self = TimeSlice::start();
+        }
+    }
+}
 
 impl Archive {
     /// The proof of a bill, without confirmations; `None` before the genesis.
@@ -49,7 +72,10 @@ impl Archive {
             let why = format!("a bill may read {most} MiB of the archive, and this one needs {needed}");
             return Ok(Err(TooLarge(why)));
         }
-        let (mut draft, mut group) = (Draft::new(query), GroupFiles::new());
+
+        let mut draft = Draft::new(query);
+        let mut group = GroupFiles::new();
+        let mut slice = TimeSlice::start();
         for epoch in epochs {
             let found = {
                 let ledger = self.view.read();
@@ -70,8 +96,9 @@ impl Archive {
             if let Err(too_large) = raft::block_in_place_if(is_large, || draft.add(journal)) {
                 return Ok(Err(too_large));
             }
-            tokio::task::yield_now().await;
+            slice.yield_if_used().await;
         }
+
         Ok(Ok(raft::block_in_place(|| draft.finish(&self.view.read()))))
     }
 
@@ -82,19 +109,25 @@ impl Archive {
     ) -> Result<Vec<Bytes>, AttachmentError> {
         let mut contents = Vec::with_capacity(tables.len());
         for (place, table) in tables.iter().enumerate() {
-            let (file, guest) = (&table.file, AttachmentReader::Guest);
+            let file = &table.file;
             let Some(range) = table.range().filter(|_| file.bytes <= WHOLE_FILE_BYTES) else {
-                contents.push(table.read(&self.attachments, guest).await?);
-                continue;
+                break;
             };
             let whole = match group.get(&place) {
                 Some((digest, whole)) if *digest == file.digest => whole.clone(),
-                _ => self.attachments.read(&attachment(file), guest).await?,
+                _ => {
+                    self.attachments
+                        .read(&attachment(file), AttachmentReader::Guest)
+                        .await?
+                }
             };
             // Slicing can't panic: the read has verified the file's length, and all ranges lie within it.
             contents.push(whole.slice(range));
             group.insert(place, (file.digest, whole));
         }
+
+        let rest = &tables[contents.len()..];
+        contents.extend(self.read(rest, AttachmentReader::Guest).await?);
         Ok(contents)
     }
 

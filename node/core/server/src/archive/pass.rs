@@ -7,7 +7,7 @@ use ledger::{Epoch, Ledger};
 use raft::AttachmentError;
 
 use super::Archive;
-use super::journals::GroupFiles;
+use super::journals::{GroupFiles, TimeSlice};
 use super::source::Source;
 
 pub(super) enum EpochData<'a> {
@@ -27,6 +27,7 @@ impl Archive {
         visit: &mut Visitor<'_>,
     ) -> Result<(), AttachmentError> {
         let mut group = GroupFiles::new();
+        let mut slice = TimeSlice::start();
         for epoch in epochs {
             let archived = {
                 let ledger = self.view.read();
@@ -42,7 +43,7 @@ impl Archive {
                 let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
                 raft::block_in_place_if(is_large, || visit(epoch, EpochData::Archived(&contents)))?;
             }
-            tokio::task::yield_now().await;
+            slice.yield_if_used().await;
         }
         Ok(())
     }
