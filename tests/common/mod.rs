@@ -59,10 +59,16 @@ pub fn gridseal_in(directory: &std::path::Path, arguments: &[&str]) -> (i32, Str
         .output()
         .expect("the binary runs");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+
+    // Whether a command reports its progress depends on the machine's load.
+    let notes = text(&output.stderr);
+    let notes = notes
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with("Still waiting: "));
     (
         output.status.code().unwrap_or(-1),
         text(&output.stdout),
-        text(&output.stderr),
+        notes.collect(),
     )
 }
 

@@ -117,13 +117,15 @@ impl Endpoint {
         Ok(Ok(response))
     }
 
-    /// Sends a request and reads the whole response. Fails if nothing arrives for `patience`.
+    /// Sends a request and reads the whole response. Fails if that doesn't begin within `first_byte`, or pauses for `patience`.
     pub(crate) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
+        first_byte: Duration,
         patience: Duration,
     ) -> Result<Reply, SendError> {
-        let silent = |_| format!("no answer within {} s", patience.as_secs());
+        let silent = |time: Duration| format!("no answer within {} s", time.as_secs());
+
         // Without a port the pool would connect to port 80.
         let uri = format!("{}{}", api_url(&self.address), request.uri()).parse::<Uri>();
         let uri = uri.ok().filter(|uri| uri.port().is_some());
@@ -134,16 +136,23 @@ impl Endpoint {
                 .map_err(|_| "invalid address: expected https://HOST:PORT")?;
             request.headers_mut().insert("host", host);
         }
-        let response = timeout(patience, self.pool.request(request)).await;
-        let response = response
-            .map_err(silent)?
-            .map_err(|error| match error.is_connect() {
-                true => SendError::NotConnected(describe(&error)),
-                false => SendError::Failed(describe(&error)),
-            })?;
+
+        let response = timeout(first_byte, self.pool.request(request)).await;
+        let response =
+            response
+                .map_err(|_| silent(first_byte))?
+                .map_err(|error| match error.is_connect() {
+                    true => SendError::NotConnected(describe(&error)),
+                    false => SendError::Failed(describe(&error)),
+                })?;
         *self.silent_at.lock() = None;
-        let ((head, mut coming), mut body) = (response.into_parts(), BytesMut::new());
-        while let Some(frame) = timeout(patience, coming.frame()).await.map_err(silent)? {
+
+        let (head, mut coming) = response.into_parts();
+        let mut body = BytesMut::new();
+        while let Some(frame) = timeout(patience, coming.frame())
+            .await
+            .map_err(|_| silent(patience))?
+        {
             if let Ok(data) = frame.map_err(|error| chain(&error))?.into_data() {
                 if let Some(limit) = self.limit.filter(|limit| body.len() + data.len() > *limit) {
                     return Err(SendError::TooLarge(format!("{limit} bytes")));
@@ -151,6 +160,7 @@ impl Endpoint {
                 body.extend_from_slice(&data);
             }
         }
+
         let mut values = body.iter().filter(|byte| matches!(byte, b',' | b'[' | b'{'));
         if self.limit.is_some() && values.nth(MAX_VALUES).is_some() {
             return Err(SendError::TooLarge(format!("{MAX_VALUES} JSON values")));

@@ -39,6 +39,9 @@
 //! minute. After a 429 or 503 it waits for `Retry-After` before it asks that node again. If a key's limit would outlast the client's
 //! patience, the 429 is returned at once.
 //!
+//! A bill or its diagnosis may take minutes. A call waits for one while the node answers health checks, up to a
+//! [timeout of its own](Client::with_bill_timeout).
+//!
 //! A call succeeds only if a node said so, which the header `GridSeal-Now` shows. It returns a refusal only if no attempt can have
 //! taken effect. Otherwise it fails with [`Error::NoAnswer`], and the write can be repeated with the same key.
 //!
@@ -66,6 +69,7 @@ mod error;
 pub mod https;
 pub mod key_file;
 mod liveness;
+mod long_read;
 pub mod reader_token;
 mod request;
 mod response;
@@ -97,6 +101,7 @@ pub use response::{ApiResponse, RawResponse, missing_in_words};
 use attempt::{Attempt, CallState, Effect};
 use credentials::Credentials;
 use endpoint::{Endpoint, SendError};
+use long_read::LongRead;
 use simulator::Simulator;
 
 /// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504 arrives.
@@ -108,6 +113,7 @@ pub struct Client {
     nodes: Vec<Endpoint>,
     /// The total time allowed for retries.
     patience: Duration,
+    bill_timeout: Duration,
     progress: Option<Progress>,
     credentials: Credentials,
 }
@@ -127,9 +133,17 @@ impl Client {
         Self {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),
             patience,
+            bill_timeout: long_read::DEFAULT_TIMEOUT,
             progress: None,
             credentials: Credentials::None,
         }
+    }
+
+    /// Sets how long a call waits for a node that is working on a bill or its diagnosis. The default is ten minutes. It never waits less
+    /// than for other requests, so a longer patience wins.
+    #[must_use]
+    pub fn with_bill_timeout(self, bill_timeout: Duration) -> Self {
+        Self { bill_timeout, ..self }
     }
 
     /// Calls `progress` repeatedly with what a slow call is waiting for.
@@ -208,7 +222,14 @@ impl Client {
         node: usize,
         request: &ApiRequest,
     ) -> Result<Result<RawResponse, String>, Error> {
-        let reply = self.attempt(node, request, &mut CallState::default()).await?;
+        let mut state = CallState::default();
+        let reply = match LongRead::begin(self, request) {
+            Some(mut read) => {
+                read.watch(node, Box::pin(self.attempt(node, request, &mut state)))
+                    .await?
+            }
+            None => self.attempt(node, request, &mut state).await?,
+        };
         Ok(reply.map(|reply| reply.response))
     }
 
@@ -256,7 +277,10 @@ impl Client {
         }
         let sent = match simulator {
             Some(simulator) => endpoint.send_simulated(simulator, &http, ATTEMPT, self.len() > 1)?,
-            None => endpoint.send(http.map(Full::new), ATTEMPT).await,
+            None => {
+                let first_byte = long_read::first_byte_timeout(self, request);
+                endpoint.send(http.map(Full::new), first_byte, ATTEMPT).await
+            }
         };
         let had_no_effect = match &sent {
             Ok(reply) => !reply.response.is_ok() && !reply.response.is_outcome_unknown(),

@@ -2,6 +2,8 @@
 
 use hyper::body::Bytes;
 use hyper::{Method, Request};
+use protocol::Call as _;
+use protocol::request::balancing::{Bill, Diagnosis};
 use protocol::signable::Write;
 use serde_json::Value;
 
@@ -81,6 +83,13 @@ impl ApiRequest {
     pub(crate) fn is_write(&self) -> bool {
         let name = self.name();
         is_write(&name) || (self.key.is_some() && protocol::request::find(&name).is_none())
+    }
+
+    /// Whether a healthy node may need minutes to answer.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_long_read(&self) -> bool {
+        [Bill::NAME, Diagnosis::NAME].contains(&self.name().as_str())
     }
 
     /// `service.action`, also if the request names it by its path.

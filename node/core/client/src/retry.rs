@@ -8,6 +8,7 @@ use futures::future::BoxFuture;
 use tokio::time::timeout;
 
 use crate::attempt::{Attempt, CallState, Effect, Reply};
+use crate::long_read::LongRead;
 use crate::{ApiRequest, ApiResponse, Client, Error, Progress, RawResponse, environment};
 
 /// The shortest pause after every node was tried without an answer.
@@ -70,18 +71,17 @@ impl Client {
         let mut elapsed = Duration::ZERO;
         // The nodes whose last attempt got a response, with that response. It says more than another node's silence.
         let mut explanations = BTreeMap::new();
+        let mut long_read = LongRead::begin(self, request);
 
         loop {
             for (node, not_before) in &mut nodes {
                 while *not_before <= elapsed {
-                    let result = tokio::select! {
-                        biased;
-                        result = self.attempt_with_progress(*node, request, state) => result?,
-                        why = Box::pin(self.until_unavailable(*node, give_ups)) => {
-                            give_ups += 1;
-                            Err(format!("{}: {why}", self.address(*node)))
-                        }
+                    let attempt = self.attempt_while_available(*node, request, state, &mut give_ups);
+                    let result = match &mut long_read {
+                        Some(read) => read.watch(*node, attempt).await?,
+                        None => self.report_while_waiting(*node, request, attempt).await?,
                     };
+
                     elapsed = environment::instant() - started;
                     let has_responded = result.is_ok();
                     let next = match result {
@@ -104,11 +104,12 @@ impl Client {
                                 explanations.insert(*node, why.clone());
                             }
 
-                            if elapsed >= self.patience {
+                            let retry_until = long_read.as_ref().map_or(self.patience, LongRead::retry_until);
+                            if elapsed >= retry_until {
                                 let why = explanations.into_values().next().unwrap_or(why);
                                 return Err(Error::NoAnswer(format!("{}: no answer: {why}", request.action)));
                             }
-                            *not_before = (elapsed + wait).min(self.patience);
+                            *not_before = (elapsed + wait).min(retry_until);
                             break;
                         }
                     }
@@ -165,7 +166,7 @@ impl Client {
         Ok(Next::Return(response))
     }
 
-    fn report_if_long(&self, duration: Duration, what: &str) {
+    pub(crate) fn report_if_long(&self, duration: Duration, what: &str) {
         if let Some(Progress(progress)) = &self.progress
             && duration > LONG
         {
@@ -173,14 +174,33 @@ impl Client {
         }
     }
 
-    /// Makes one attempt, and reports a slow node.
-    async fn attempt_with_progress(
+    /// Makes one attempt, and abandons it if another node is more likely to answer. `give_ups` counts how often that has happened.
+    fn attempt_while_available<'a>(
+        &'a self,
+        node: usize,
+        request: &'a ApiRequest,
+        state: &'a mut CallState,
+        give_ups: &'a mut u32,
+    ) -> BoxFuture<'a, Attempt> {
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                result = self.attempt(node, request, state) => result,
+                why = Box::pin(self.until_unavailable(node, *give_ups)) => {
+                    *give_ups += 1;
+                    Ok(Err(format!("{}: {why}", self.address(node))))
+                }
+            }
+        })
+    }
+
+    /// Awaits an attempt, and reports a slow node.
+    async fn report_while_waiting(
         &self,
         node: usize,
         request: &ApiRequest,
-        state: &mut CallState,
+        mut attempt: BoxFuture<'_, Attempt>,
     ) -> Attempt {
-        let mut attempt = std::pin::pin!(self.attempt(node, request, state));
         let Some(Progress(progress)) = &self.progress else {
             return attempt.await;
         };

@@ -15,6 +15,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::support::client;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
+use super::support::wait_notice::with_notices;
 use super::{Failure, text, verify};
 use server::base::output;
 use server::bill::{Bill, Format, Proof, Since, Unconfirmed};
@@ -41,8 +42,8 @@ pub(super) struct Command {
     /// Wait until the bill is final, so that nothing awaits a seal, and a quorum of nodes has confirmed it. Fails like --strict after --timeout.
     #[arg(long)]
     wait: bool,
-    /// How long --wait waits.
-    #[arg(long, value_name = "SECONDS", default_value_t = 600, requires = "wait")]
+    /// How long --wait waits. A node may also work this long on the bill or its diagnosis, but always for 30 seconds.
+    #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u32,
     /// If the bill isn't final, or `gridseal verify` would refuse it, print and write nothing, and exit with 1.
     #[arg(long)]
@@ -72,6 +73,7 @@ impl Command {
         self.period.resolve_last(&self.connection, PATIENCE).await?;
         let earlier = self.since.as_deref().map(read_earlier).transpose()?;
         let client = self.connection.connect(PATIENCE).await?;
+        let client = with_notices(client).with_bill_timeout(Duration::from_secs(self.timeout.into()));
         let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;
         warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
         if has_future_epochs(&proof) {

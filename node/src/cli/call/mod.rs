@@ -24,6 +24,7 @@ use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
 use super::support::epoch_clock::EpochClock;
 use super::support::program_name::as_called;
+use super::support::wait_notice::with_notices;
 use super::{Failure, text};
 use server::api;
 use server::base::output;
@@ -72,7 +73,8 @@ pub(super) struct Call {
     idempotency_key: Option<String>,
     #[command(flatten)]
     credentials: Credentials,
-    /// Seconds to keep retrying. By default 20, but the call fails immediately if all nodes refuse connections.
+    /// Seconds to keep retrying. By default 20, but the call fails immediately if all nodes refuse connections. A node that is working on a
+    /// bill gets 600, unless this is more.
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
     /// Print compact JSON on one line.
@@ -141,7 +143,7 @@ impl Call {
         if self.patience.is_none() {
             check_listening(&nodes).await?;
         }
-        let client = self.credentials.client(nodes, patience)?;
+        let mut client = self.credentials.client(nodes, patience)?;
         let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&action) => None,
             Some(key) => Some(key),
@@ -154,6 +156,10 @@ impl Call {
             key,
             local: self.consistency == "local",
         };
+        if ask.is_long_read() {
+            client = with_notices(client);
+        }
+
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
         let mut surprises = surprises::of(&ask, &answer, &explicit, clock).await;

@@ -5,6 +5,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::cli::text;
+use server::client::Client;
 use server::errln;
 
 /// The delay before the first notice.
@@ -37,6 +39,12 @@ impl WaitNotice {
             errln!("Still waiting: {what}");
         }
     }
+}
+
+/// Makes a client say what its slow calls are waiting for.
+pub(in crate::cli) fn with_notices(client: Client) -> Client {
+    let notice = WaitNotice::new();
+    client.with_progress(move |what| notice.on(&text::printable(what)))
 }
 
 impl Backoff {

@@ -1,6 +1,7 @@
 //! Tests of the client against mock nodes and proxies.
 
 mod certificates;
+mod long_reads;
 mod outcomes;
 mod transport;
 mod typed;
