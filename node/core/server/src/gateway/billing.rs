@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::log::voters::Voters;
 use ledger::query::trust::Trust;
@@ -16,7 +17,7 @@ use ledger::{AssetId, Epoch, NodeId, Signature};
 use raft::AttachmentError;
 use tokio::sync::{SemaphorePermit, oneshot};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::Gateway;
 use super::peer_protocol::{self, Request, Response};
@@ -24,11 +25,17 @@ use crate::archive::observations::Observations;
 use crate::backend::{Backend as _, RequestError};
 use crate::bill::{Caveats, Period, Proof, Query, Reason, Signed, TooLarge, confirmation_bytes};
 
-/// The maximum time that a voter spends on a confirmation.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The maximum time that a voter spends on a confirmation. A bill's size is limited, so only a node that hangs needs this long.
+const PATIENCE: Duration = Duration::from_secs(3600);
 
-/// A voter is awaited for twice the time that the bill took here, and this much more.
+/// How long a voter waits for its turn and for the bill's entries. It isn't told when a bill is abandoned, so this bounds its backlog.
+const VOTER_QUEUE: Duration = Duration::from_secs(30);
+
+/// The first voters are awaited for twice the time that the bill took here, and this much more. Then the others are asked too.
 const GRACE: Duration = Duration::from_secs(4);
+
+/// A voter that is needed for the quorum may be this many times slower than this node. The transport detects a dead one in seconds.
+const MAX_SLOWDOWN: u32 = 10;
 
 /// How long a client's bill waits for its turn.
 const QUEUE: Duration = Duration::from_secs(5);
@@ -62,9 +69,14 @@ impl Gateway {
             true => Request::ConfirmBill(query.clone()),
             false => Request::ConfirmBillWith(query.clone(), caveats.clone()),
         };
+        let request = peer_protocol::encode(&request);
+
         // Each confirmation costs its voter as much as the bill, so only a quorum is asked at first.
         let (first, others) = self.split_voters(&voters);
-        let (started, (assembled, done)) = (Instant::now(), oneshot::channel());
+        let ask = |node: NodeId| self.ask_one(node, request.clone(), PATIENCE);
+        let mut asked: FuturesUnordered<_> = first.into_iter().map(ask).collect();
+        let started = Instant::now();
+        let (assembled, done) = oneshot::channel();
         let own = async {
             let proof = self.assemble(query.clone()).await;
             let _ = assembled.send(matches!(proof, Ok(Ok(_))));
@@ -75,24 +87,37 @@ impl Gateway {
                 sleep(started.elapsed() + GRACE).await;
             }
         };
-        let ((proof, took), answers) = tokio::join!(own, self.ask(&first, &request, PATIENCE, give_up));
+        let theirs = asked.by_ref().take_until(give_up).collect::<Vec<_>>();
+        let ((proof, took), mut answers) = tokio::join!(own, theirs);
         let mut proof = match proof? {
             Ok(proof) => proof.with_caveats(caveats),
             too_large => return Ok(too_large),
         };
-        let message = confirmation_bytes(proof.reference());
+
+        // Hashing a year's seals must not delay the health checks of the client that waits for them.
+        let message = confirmation_bytes(raft::block_in_place(|| proof.reference()));
         let valid = |(node, signature): (NodeId, Signature)| {
             let key = voters.key(node).filter(|key| key.verify(&message, &signature))?;
             Some(Signed { key, signature })
         };
         let own = (!self.inner.alarms.raised()).then(|| (self.replica().status().id, self.sign(&message)));
-        proof.confirmations = own.into_iter().chain(answers).filter_map(valid).collect();
-        let trust = Trust::of(&proof.genesis, &proof.links()).unwrap_or_default();
-        if !trust.certifies(&proof.confirmations.iter().map(|signed| signed.key).collect()) {
-            let answers = self
-                .ask(&others, &request, PATIENCE, sleep(2 * took + GRACE))
-                .await;
-            proof.confirmations.extend(answers.into_iter().filter_map(valid));
+        answers.sort_by_key(|answer| answer.as_ref().map(|(node, _)| *node));
+        proof.confirmations = [own]
+            .into_iter()
+            .chain(answers)
+            .flatten()
+            .filter_map(valid)
+            .collect();
+
+        // These requests are sent only once they are polled. A slow voter of the first ones may still answer before them.
+        asked.extend(others.into_iter().map(ask));
+        let deadline = Instant::now() + MAX_SLOWDOWN * took + GRACE;
+        let trust = raft::block_in_place(|| Trust::of(&proof.genesis, &proof.links())).unwrap_or_default();
+        while !trust.certifies(&proof.confirmations.iter().map(|signed| signed.key).collect()) {
+            let Ok(Some(answer)) = timeout_at(deadline, asked.next()).await else {
+                break;
+            };
+            proof.confirmations.extend(answer.and_then(valid));
         }
         Ok(Ok(proof))
     }
@@ -183,18 +208,20 @@ impl Gateway {
         give_up: impl Future,
     ) -> Vec<(NodeId, Signature)> {
         let request = &peer_protocol::encode(request);
-        let ask = |&node: &NodeId| async move {
-            let answer = self.replica().call(node, request.clone(), patience).await.ok()?;
-            match peer_protocol::decode(&answer)? {
-                Response::BillConfirmed(signature) => Some((node, signature)),
-                _ => None,
-            }
-        };
+        let ask = |&node: &NodeId| self.ask_one(node, request.clone(), patience);
         let asked: FuturesUnordered<_> = nodes.iter().map(ask).collect();
         let answers: Vec<_> = asked.take_until(give_up).collect().await;
         let mut answers: Vec<_> = answers.into_iter().flatten().collect();
         answers.sort_by_key(|(node, _)| *node);
         answers
+    }
+
+    async fn ask_one(&self, node: NodeId, request: Bytes, patience: Duration) -> Option<(NodeId, Signature)> {
+        let answer = self.replica().call(node, request, patience).await.ok()?;
+        match peer_protocol::decode(&answer)? {
+            Response::BillConfirmed(signature) => Some((node, signature)),
+            _ => None,
+        }
     }
 
     async fn assemble(&self, query: Query) -> Result<Result<Proof, TooLarge>, RequestError> {
@@ -207,8 +234,11 @@ impl Gateway {
         // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
         task.spawn(timeout(PATIENCE, async move {
-            let _turn = self.inner.peers.confirming.acquire().await.ok()?;
-            self.replica().wait_applied(query.entry, PATIENCE).await.ok()?;
+            let deadline = Instant::now() + VOTER_QUEUE;
+            self.replica().wait_applied(query.entry, VOTER_QUEUE).await.ok()?;
+            let turn = timeout_at(deadline, self.inner.peers.confirming.acquire());
+            let _turn = turn.await.ok()?.ok()?;
+
             {
                 let ledger = self.inner.view.read();
                 query.period.clock(ledger.epoch_ms()?).ok()?;
@@ -216,13 +246,9 @@ impl Gateway {
                 (is_certified && query.block <= query.entry).then_some(())?;
             }
             self.accepts(&query, &caveats).await.ok()?.then_some(())?;
-            let reference = self
-                .assemble(query)
-                .await
-                .ok()?
-                .ok()?
-                .with_caveats(caveats)
-                .reference();
+
+            let proof = self.assemble(query).await.ok()?.ok()?;
+            let reference = raft::block_in_place(|| proof.with_caveats(caveats).reference());
             (!self.inner.alarms.raised()).then(|| self.sign(&confirmation_bytes(reference)))
         }));
         task.join_next().await?.ok()?.ok()?
