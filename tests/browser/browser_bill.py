@@ -1,16 +1,17 @@
 """Downloads a bill in a headless Chromium before and after its last epoch is sealed: only the first is called not final.
-Then a seller without values gets the warning that the command prints.
+Then a seller without values gets the warning that the command prints, and a slow bill is awaited while its node is alive.
 
 usage: browser_bill.py URL
 The node is a development cluster's, and seals nothing by itself.
 """
 
+import re
 import shutil
 import sys
 from urllib.parse import quote
 
 from browser_live import FLAGS, NOON, ZONE, book_and_seal, call
-from playwright.sync_api import Page, expect, sync_playwright
+from playwright.sync_api import Page, Route, expect, sync_playwright
 
 # An id that looks like the notice must not set it off.
 METER = 'NOT FINAL,"final":false'
@@ -40,6 +41,35 @@ def diagnosis(page: Page, url: str) -> None:
     expect(offer.get_by_role("listitem")).to_have_text([f"Warning: {missing}", f"Note: {dates}"])
 
 
+def slow_bill(page: Page) -> None:
+    held: list[Route] = []
+
+    def hold(route: Route) -> None:
+        held.append(route)
+
+    def pass_two_minutes() -> None:
+        page.evaluate("() => { const now = performance.now.bind(performance); performance.now = () => now() + 120000 }")
+
+    offer = page.get_by_role("region", name="Bill")
+    status = offer.get_by_role("status")
+    page.route(re.compile("/api/balancing/(bill|diagnosis)"), hold)
+    offer.get_by_role("button", name="csv").click()
+    pass_two_minutes()
+    expect(status).to_have_text(re.compile(r"Preparing the bill \(\d{3} s so far\)"))
+
+    held.pop().continue_()
+    expect(status).to_contain_text("Downloaded")
+    expect(offer.get_by_role("listitem")).to_contain_text("still being checked")
+    held.pop().continue_()
+    expect(offer.get_by_role("listitem").first).to_contain_text("Warning")
+
+    page.route("**/healthz", lambda route: route.abort())
+    offer.get_by_role("button", name="csv").click()
+    pass_two_minutes()
+    expect(status).to_have_text("This node is not responding.")
+    held.pop().abort()
+
+
 def main(url: str) -> None:
     book_and_seal(url, METER, NOON)
     call(url, "balancing/addSettlement", meterId=METER, epoch=NOON + 1, consumption=250, label="used")
@@ -54,6 +84,7 @@ def main(url: str) -> None:
         page.reload()
         downloads(page, is_final=True)
         diagnosis(page, url)
+        slow_bill(page)
         browser.close()
 
 

@@ -2,7 +2,8 @@
 
 import { request } from './access/token.js'
 
-const silent = () => { throw new Error('This node is not responding.') }
+const SILENT = 'This node is not responding.'
+const silent = () => { throw new Error(SILENT) }
 
 /** A proxy's error or login page lacks the header that every response of a node has. */
 export const isFromNode = answer => answer.headers.has('gridseal-now')
@@ -25,11 +26,47 @@ export async function read(action, parameters = {}) {
   return body
 }
 
-/** Reads a document that needn't be JSON. */
-export async function readFile(action, parameters) {
-  const answer = await request(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).then(fromNode, silent)
-  if (!answer.ok) throw refused(await answer.json())
-  return answer.blob()
+/** How long a node may work on a document, and how long it may fail its health checks meanwhile. */
+const DOCUMENT_MS = 600_000
+const SILENCE_MS = 30_000
+
+/** Aborts a request once its node is silent or its time is up. Until then, `onProgress` gets the seconds that have passed. */
+async function watch(controller, onProgress) {
+  const started = performance.now()
+  let aliveAt = started
+
+  while (true) {
+    await new Promise(resolve => { setTimeout(resolve, 2000) })
+    if (controller.signal.aborted) return
+    const isAlive = await fetch('/healthz', { cache: 'no-store', signal: AbortSignal.timeout(8000) }).then(isFromNode, () => false)
+    if (controller.signal.aborted) return
+
+    const now = performance.now()
+    if (now - started > DOCUMENT_MS) {
+      controller.abort(new Error(`This node hasn’t finished within ${DOCUMENT_MS / 60_000} minutes.`))
+    } else if (isAlive) {
+      aliveAt = now
+      onProgress?.(Math.round((now - started) / 1000))
+    } else if (now - aliveAt > SILENCE_MS) {
+      controller.abort(new Error(SILENT))
+    }
+  }
+}
+
+/** Reads a document that needn't be JSON. A bill may take minutes, so this waits while the node is alive. */
+export async function readFile(action, parameters, onProgress) {
+  const controller = new AbortController()
+  const { signal } = controller
+  const failed = () => { throw signal.reason ?? new Error(SILENT) }
+  watch(controller, onProgress)
+
+  try {
+    const answer = await request(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal }).then(fromNode, failed)
+    if (!answer.ok) throw refused(await answer.json())
+    return await answer.blob().catch(failed)
+  } finally {
+    controller.abort()
+  }
 }
 
 /** What the API says against it, as a sentence. */

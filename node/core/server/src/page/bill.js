@@ -21,10 +21,10 @@ function warning({ notFinal, unconfirmed }, text) {
   return unconfirmed.test(text) ? ' Too few nodes have confirmed this bill, so it won’t verify. The invoice says what to do.' : ''
 }
 
-async function download(assetId, period, ending) {
+async function download(assetId, period, ending, onProgress) {
   const [kind, stem] = [DOWNLOADS[ending], `bill-${fileName(assetId)}-${Object.values(period).join('-')}`]
   // Not a link: a cluster with private reads needs the reader's token in a header.
-  const response = await readFile('balancing.bill', { assetId, ...period, zone: ZONE, format: kind.format })
+  const response = await readFile('balancing.bill', { assetId, ...period, zone: ZONE, format: kind.format }, onProgress)
   const { invoice, proof } = ending === 'invoice.html' ? JSON.parse(await response.text()) : {}
   const file = invoice ? new Blob([invoice], { type: 'text/html' }) : response
   save(file, `${stem}.${ending}`)
@@ -35,9 +35,9 @@ async function download(assetId, period, ending) {
 }
 
 /** Why the bill's PPAs may have delivered another amount than expected, warnings first. */
-async function diagnose(assetId, period) {
+async function diagnose(assetId, period, onProgress) {
   try {
-    const response = await readFile('balancing.diagnosis', { assetId, ...period, zone: ZONE })
+    const response = await readFile('balancing.diagnosis', { assetId, ...period, zone: ZONE }, onProgress)
     const causes = JSON.parse(await response.text()).flatMap(diagnosis => diagnosis.causes)
     return causes.sort((one, other) => other.warning - one.warning)
   } catch (error) {
@@ -79,13 +79,15 @@ export function billOffer(assetId, epoch, ms) {
     document.getElementById('bill-proof').hidden = !last.saveProof
     document.getElementById('bill-diagnosis').replaceChildren(...causeItems(last.causes))
   }
+  const preparing = seconds => report({ text: `Preparing the bill (${seconds} s so far) …` })
+  const checking = seconds => report({ causes: [{ message: `the PPAs are still being checked (${seconds} s so far) …` }] })
   const button = ([ending, { label }]) => h('button', {
     id: `bill-${ending}`,
     onclick: async () => {
       report({ text: 'Preparing the bill …', style: 'soft', causes: [] })
       try {
-        report(await download(assetId, period, ending))
-        report({ causes: await diagnose(assetId, period) })
+        report(await download(assetId, period, ending, preparing))
+        report({ causes: await diagnose(assetId, period, checking) })
       } catch (error) {
         report({ text: error.message, style: 'bad' })
       }
