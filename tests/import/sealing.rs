@@ -104,6 +104,36 @@ fn gate_a_repeated_import_seals_only_what_changed_since() {
 }
 
 #[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_meter_that_is_new_to_over_a_week_of_sealed_epochs_gets_advice() {
+    const WEEK: u64 = 7 * 96;
+    let node = Node::start();
+    let advice = |meter: &str, quarters: u64, energy: &str| {
+        let mut file = "start,consumption (kWh)\n".to_owned();
+        for epoch in FIRST..FIRST + quarters {
+            let start = jiff::Timestamp::from_second(epoch.cast_signed() * 900).expect("a time");
+            file += &format!("{start},{energy}\n");
+        }
+
+        let (_, notes) = node.import(&["--seal", "--meter", meter], &[&file]);
+        notes
+            .lines()
+            .find(|line| line.contains("seal once"))
+            .map(str::to_owned)
+    };
+
+    assert_eq!(advice("ann", WEEK, "0.1"), None);
+    assert_eq!(advice("ben", WEEK + 1, "0.1"), None, "only a week was sealed");
+    assert_eq!(advice("ben", WEEK + 1, "0.2"), None, "the meter isn't new");
+
+    let given = advice("cat", WEEK + 2, "0.1").expect("advice");
+    assert!(
+        given.contains("673 quarter-hours had been sealed without cat,"),
+        "{given}"
+    );
+}
+
+#[test]
 fn an_import_that_stopped_at_a_held_epoch_can_be_repeated() {
     let node = Node::start();
     let set_rule = |approvals: u32| {

@@ -1,13 +1,47 @@
-//! Tells users what they need in order to correct an import.
+//! Tells users what they need in order to correct an import, or to make the next one faster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::window::Window;
 use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::table::thousands;
 
 /// The number of meters or labels that a list names.
 const MAX_NAMED: usize = 5;
+
+/// The quarter-hours of a week. Correcting no more than these is too quick to deserve advice.
+const WEEK: usize = 7 * 96;
+
+/// The meters that an import adds to epochs that were sealed without them.
+#[derive(Clone, Default)]
+pub(super) struct LateMeters {
+    meters: BTreeSet<Arc<str>>,
+    epochs: BTreeSet<u64>,
+}
+
+impl LateMeters {
+    pub(super) fn add(&mut self, epoch: u64, meter: &Arc<str>) {
+        self.meters.insert(Arc::clone(meter));
+        self.epochs.insert(epoch);
+    }
+
+    /// Says how to avoid sealing these epochs twice. `None` if they are few.
+    pub(super) fn advice(&self) -> Option<String> {
+        if self.epochs.len() <= WEEK {
+            return None;
+        }
+
+        Some(format!(
+            "note: {} quarter-hours had been sealed without {}, so they had to be corrected. It is faster, and takes less disk space, to \
+             seal once: give all files to one `{}`, or import them without --seal and then run `{}`",
+            thousands(self.epochs.len() as i128),
+            list(self.meters.iter()),
+            as_called("gridseal import --seal"),
+            as_called("gridseal seal")
+        ))
+    }
+}
 
 /// Names the labels of a window's values, since only a value with the same label corrects one.
 pub(super) fn labels(window: &Window) -> String {

@@ -153,6 +153,15 @@ pub(super) async fn run(
     }
     progress.add(values_left);
     progress.finish();
+
+    // A community's import already takes all of its files together.
+    if seal
+        && files.entries.is_none()
+        && let Some(advice) = planner.late_meters.advice()
+    {
+        text::note(&advice);
+    }
+
     Ok(Booked {
         booked: planner.new + planner.changed,
         corrected: planner.changed,
@@ -215,6 +224,10 @@ async fn plan<'w>(
         for cell in entries.chunk_by(Entry::is_same_cell) {
             let Entry { meter, epoch, .. } = cell[0];
             let totals = totals.get(&(epoch, meter)).unwrap_or(&nothing);
+            if totals.totals.is_empty() && lookup.sealed.contains(&epoch) {
+                planner.late_meters.add(epoch, &window.meters[meter]);
+            }
+
             let start = changes.len();
             planner
                 .plan(window, cell, totals, &mut changes)

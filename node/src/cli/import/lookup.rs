@@ -150,6 +150,8 @@ pub(super) struct Lookup<'a> {
     used: BTreeSet<u64>,
     /// Those of them that need no new seal.
     pub(super) up_to_date: BTreeSet<u64>,
+    /// Those of them that have been sealed.
+    pub(super) sealed: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,
     /// Set once a node has refused `balancing.metered`.
@@ -183,6 +185,7 @@ impl<'a> Lookup<'a> {
             places: window.meters.iter().map(|id| &**id).zip(0..).collect(),
             used: list.used.iter().map(|listed| listed.epoch).collect(),
             up_to_date: list.up_to_date(),
+            sealed: list.sealed(),
             recent: list.node,
             newest: Vec::new(),
             one_by_one: AtomicBool::new(false),

@@ -59,7 +59,7 @@ pub(super) struct Import {
     /// For programs: with --dry-run a line of JSON for each value, else the summary as JSON.
     #[arg(long)]
     json: bool,
-    /// Seal each epoch as soon as its values are booked. Unsealed epochs stay in every node's memory.
+    /// Seal each epoch as soon as its values are booked, so give all meters' files at once. Unsealed epochs stay in every node's memory.
     #[arg(long, conflicts_with = "dry_run")]
     seal: bool,
     #[command(flatten)]

@@ -76,6 +76,7 @@ pub(super) struct Planner<'a> {
     forwarded: BTreeSet<Arc<str>>,
     /// The meters that had other values than the files, or values under other labels.
     differing: BTreeSet<Arc<str>>,
+    pub(super) late_meters: advice::LateMeters,
     pub(super) new: u64,
     pub(super) changed: u64,
     pub(super) known: u64,
@@ -97,6 +98,7 @@ impl<'a> Planner<'a> {
             fates: BTreeMap::new(),
             forwarded: BTreeSet::new(),
             differing: BTreeSet::new(),
+            late_meters: advice::LateMeters::default(),
             new: 0,
             changed: 0,
             known: 0,

@@ -42,6 +42,15 @@ impl EpochList {
         Ok(list)
     }
 
+    /// Those that have been sealed.
+    pub(in crate::cli) fn sealed(&self) -> BTreeSet<u64> {
+        let sealed = self.used.iter().filter(|listed| match &listed.counts {
+            Some(counts) => counts.seals > 0,
+            None => listed.archived || listed.all_sealed == Some(true),
+        });
+        sealed.map(|listed| listed.epoch).collect()
+    }
+
     /// Those that need no new seal.
     pub(in crate::cli) fn up_to_date(&self) -> BTreeSet<u64> {
         let known = self.used.iter().filter(|listed| listed.up_to_date == Some(true));
