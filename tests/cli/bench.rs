@@ -31,6 +31,31 @@ fn gate_the_forward_experiment_delivers_what_an_import_would() {
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]
+fn gate_the_ppa_experiment_bills_its_corrected_values() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let place = dir.path().display().to_string();
+    let (code, out, error) = gridseal(&[
+        "bench",
+        "--import",
+        "1",
+        "--import-ppas",
+        "--json",
+        "--dir",
+        &place,
+    ]);
+    assert_eq!(code, 0, "{error}");
+
+    let result: Value = serde_json::from_str(&out).expect("JSON");
+    let found = &result["experiments"]["import_ppas"];
+    assert_eq!([&found["values"], &found["corrected_values"]], [3 * 96, 96]);
+    assert_ne!(found["due"].as_str().expect("an amount"), "0.000000");
+    for step in ["import", "correction", "bill"] {
+        assert_eq!(keys(&found[step]), BTreeSet::from(["node_cpu_s", "seconds"]));
+    }
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
 fn gate_the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (place, kept) = (dir.path().display().to_string(), dir.path().join("kept"));

@@ -171,18 +171,9 @@ pub(super) async fn import(
     command.arg("import").args(flags).args(["--json", "--cluster"]);
     command.arg(cluster.path("cluster.toml")).arg(file);
     let begun = Instant::now();
-    let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
+    let summary = output_of(command, "the import").await?;
     let seconds = begun.elapsed().as_secs_f64();
-    let output = output.map_err(|error| Failure::Broken(format!("{}: {error}", setup.program.display())))?;
-    if !output.status.success() {
-        let notes = String::from_utf8_lossy(&output.stderr);
-        let last = notes.lines().last().unwrap_or_default();
-        return Err(Failure::Broken(format!(
-            "the import failed ({}): {last}",
-            output.status
-        )));
-    }
-    let summary = String::from_utf8_lossy(output.stdout.trim_ascii());
+
     let counts = serde_json::from_str::<Summary>(&summary);
     if !counts.is_ok_and(|counts| [counts.new, counts.known, counts.sealed_epochs] == expected) {
         let [new, known, sealed] = expected;
@@ -191,6 +182,23 @@ pub(super) async fn import(
         )));
     }
     Ok(seconds)
+}
+
+/// Runs a command that must succeed, and returns its standard output. An error calls it `what`.
+pub(super) async fn output_of(mut command: Command, what: &str) -> Result<String, Failure> {
+    let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
+    let program = command.as_std().get_program().display();
+    let output = output.map_err(|error| Failure::Broken(format!("{program}: {error}")))?;
+
+    if !output.status.success() {
+        let notes = String::from_utf8_lossy(&output.stderr);
+        let last = notes.lines().last().unwrap_or_default();
+        return Err(Failure::Broken(format!(
+            "{what} failed ({}): {last}",
+            output.status
+        )));
+    }
+    Ok(String::from_utf8_lossy(output.stdout.trim_ascii()).into_owned())
 }
 
 /// Waits until the nodes have stopped archiving, and returns the number of files.

@@ -10,6 +10,7 @@ mod hostile_key;
 mod import;
 mod market;
 mod memory;
+mod ppas;
 mod sealing;
 mod study;
 
@@ -54,8 +55,11 @@ pub(super) struct Experiments {
     /// Import and seal a meter file, twice; measure the time, disk use, archive files, restarts and a checkpoint. By default it has 30 days.
     #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=3_660))]
     import: Option<u64>,
-    /// The meters in that file.
-    #[arg(long, value_name = "N", default_value_t = 200, requires = "import", value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    /// Import a roof and its buyers with a PPA each instead, correct 30 days of one buyer, and bill it for the whole period.
+    #[arg(long, requires = "import")]
+    import_ppas: bool,
+    /// The meters of that import. With --import-ppas, the default is 3.
+    #[arg(long, value_name = "N", default_value_t = 200, default_value_if("import_ppas", "true", "3"), requires = "import", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     import_meters: u64,
     /// Measure a forwarder's backlog of 30 days by default, and its memory and CPU time with live meters for a minute, or --seconds.
     #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=366))]
@@ -137,7 +141,11 @@ impl Experiments {
             take("history", history::run(setup, settlements).await)?;
         }
         if let Some(days) = self.import {
-            take("import", import::run(setup, days, self.import_meters).await)?;
+            if self.import_ppas {
+                take("import_ppas", ppas::run(setup, days, self.import_meters).await)?;
+            } else {
+                take("import", import::run(setup, days, self.import_meters).await)?;
+            }
         }
         if let Some(days) = self.forward {
             take(
