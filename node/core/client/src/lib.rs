@@ -40,7 +40,7 @@
 //! patience, the 429 is returned at once.
 //!
 //! A bill or its diagnosis may take minutes. A call waits for one while the node answers health checks, up to a
-//! [timeout of its own](Client::with_bill_timeout).
+//! [timeout of its own](Client::with_bill_timeout). The longer the node has worked, the longer it may stall, up to 15 seconds.
 //!
 //! A call succeeds only if a node said so, which the header `GridSeal-Now` shows. It returns a refusal only if no attempt can have
 //! taken effect. Otherwise it fails with [`Error::NoAnswer`], and the write can be repeated with the same key.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::{ApiRequest, ApiResponse, Client, Error};
+use crate::{ATTEMPT, ApiRequest, ApiResponse, Client, Error};
 
 /// How often a node is checked while a request waits for it.
 const CHECK_EVERY: Duration = Duration::from_millis(250);
@@ -26,18 +26,21 @@ impl Client {
         if self.len() == 1 {
             return std::future::pending().await;
         }
+
+        let started = Instant::now();
         loop {
             sleep(CHECK_EVERY).await;
+            let extension = GRACE * give_ups + tolerated_stall(started.elapsed());
             let alternative = async {
                 self.until_another_is_ready(node).await;
-                sleep(GRACE * (give_ups + 1)).await;
+                sleep(GRACE + extension).await;
             };
             let stays_unready = async {
                 if !self.is_unready(node).await {
                     return false;
                 }
                 self.until_another_is_ready(node).await;
-                sleep(GRACE * give_ups).await;
+                sleep(extension).await;
                 // After an election, all nodes become ready at about the same time.
                 self.is_unready(node).await
             };
@@ -121,6 +124,12 @@ impl Client {
         });
         Ok(results.collect())
     }
+}
+
+/// How much longer a node may stall after it has worked on a request for this long. Leaving it discards that work, and on a busy
+/// machine a bill of several minutes is likely to meet a pause or an election. Requests of ordinary length get nothing.
+fn tolerated_stall(worked: Duration) -> Duration {
+    (worked.saturating_sub(ATTEMPT) / 5).min(ATTEMPT)
 }
 
 /// The longest round-trip time in a response of `cluster.status`; zero for any other response.

@@ -1,17 +1,20 @@
 //! Bills that take longer than any other request may. The clock is virtual.
 
-use tokio::time::{Instant, sleep};
+use std::ops::Range;
+
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::*;
 
 const NEVER: u64 = 1_000_000;
+const NOT_FROZEN: Range<u64> = NEVER..2 * NEVER;
 
 fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-/// A node that sends `response` after working for `work` seconds. From the second `frozen_from` on, it answers nothing.
-async fn node(work: u64, response: String, frozen_from: u64) -> Mock {
+/// A node that sends `response` after working for `work` seconds. During the seconds `frozen`, it answers nothing.
+async fn node(work: u64, response: String, frozen: Range<u64>) -> Mock {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("bound").to_string();
     let (seen, requests) = unbounded_channel();
@@ -20,6 +23,7 @@ async fn node(work: u64, response: String, frozen_from: u64) -> Mock {
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
             let seen = seen.clone();
+            let frozen = frozen.clone();
             let mut response = response.clone();
             tokio::spawn(async move {
                 let request = read_request(&mut stream).await?;
@@ -30,8 +34,8 @@ async fn node(work: u64, response: String, frozen_from: u64) -> Mock {
                     response = reply("200 OK", "");
                 }
 
-                if started.elapsed() >= seconds(frozen_from) {
-                    sleep(seconds(NEVER)).await;
+                if frozen.contains(&started.elapsed().as_secs()) {
+                    sleep_until(started + seconds(frozen.end)).await;
                 }
                 stream.write_all(response.as_bytes()).await.ok()
             });
@@ -41,7 +45,7 @@ async fn node(work: u64, response: String, frozen_from: u64) -> Mock {
 }
 
 async fn working(work: u64) -> Mock {
-    node(work, reply("200 OK", "{}"), NEVER).await
+    node(work, reply("200 OK", "{}"), NOT_FROZEN).await
 }
 
 /// Returns the node that answered or the error, and the call's whole seconds.
@@ -85,6 +89,15 @@ async fn a_bill_and_its_diagnosis_are_sent_once_and_awaited_with_progress() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_short_stall_does_not_discard_long_work() {
+    let (address, requests) = node(40, reply("200 OK", "{}"), 35..38).await;
+    let client = Client::new([address.clone(), working(0).await.0], seconds(20));
+
+    assert_eq!(call(&client, "balancing.bill").await, (Ok(address), 40));
+    assert_eq!(requests.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn any_other_read_keeps_its_short_timeout() {
     let client = Client::new([working(40).await.0], Duration::ZERO);
     let ended = call(&client, "balancing.journal").await;
@@ -109,7 +122,7 @@ async fn a_bill_ends_at_its_timeout_or_at_a_longer_patience() {
 #[tokio::test(start_paused = true)]
 async fn a_frozen_node_without_an_alternative_is_left_as_for_any_other_request() {
     for frozen_from in [0, 40] {
-        let client = Client::new([node(NEVER, DROP, frozen_from).await.0], seconds(20));
+        let client = Client::new([node(NEVER, DROP, frozen_from..NEVER).await.0], seconds(20));
 
         let (result, took) = call(&client, "balancing.bill").await;
         assert!(matches!(result, Err(Error::NoAnswer(_))), "{result:?}");
@@ -119,14 +132,19 @@ async fn a_frozen_node_without_an_alternative_is_left_as_for_any_other_request()
 
 #[tokio::test(start_paused = true)]
 async fn another_node_takes_over_even_after_more_work_than_the_patience() {
-    for (response, frozen_from) in [(DROP, 29), (DROP, NEVER), (page("502 Bad Gateway"), NEVER)] {
-        let (failing, _) = node(30, response, frozen_from).await;
+    for (response, frozen, left_at) in [
+        (DROP, 10..NEVER, 11),
+        (DROP, 25..NEVER, 28),
+        (DROP, NOT_FROZEN, 30),
+        (page("502 Bad Gateway"), NOT_FROZEN, 30),
+    ] {
+        let (failing, _) = node(30, response, frozen).await;
         let (other, _) = working(20).await;
         let client = Client::new([failing, other.clone()], seconds(20));
 
         let (result, took) = call(&client, "balancing.bill").await;
         assert_eq!(result, Ok(other));
-        assert!(took <= 50, "{took}");
+        assert!(took <= left_at + 20, "{took}");
     }
 }
 
@@ -137,7 +155,7 @@ async fn only_a_busy_node_is_asked_again_beyond_the_patience() {
         (refusal(503, "no_leader"), 20),
         (page("504 Gateway Timeout"), 20),
     ] {
-        let (address, _) = node(5, response, NEVER).await;
+        let (address, _) = node(5, response, NOT_FROZEN).await;
         let client = Client::new([address], seconds(20)).with_bill_timeout(seconds(40));
 
         let (result, took) = call(&client, "balancing.bill").await;
