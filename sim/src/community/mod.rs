@@ -3,7 +3,7 @@
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
 //! repeats a scenario with other `settings`. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
-//! `sites` lets those agents read their meters and operate their batteries. `parameters` fills the file's placeholders, and
+//! `sites` lets those agents read their meters and operate their batteries.
 //! `compression` finds the runs that compressed time distorts.
 
 mod clients;
@@ -17,7 +17,6 @@ mod fault_free_cache;
 mod figure;
 mod market;
 mod page;
-mod parameters;
 mod programs;
 mod read;
 mod run;

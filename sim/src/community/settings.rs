@@ -6,6 +6,7 @@ use clap::Args;
 use jiff::civil::Date;
 
 use super::market::read_gate;
+use crate::case::parameters::read_parameter;
 use crate::faults::duration::read_duration;
 
 /// More settings that replace those in the file. A new field in the public `Overrides` would break struct literals.
@@ -45,14 +46,5 @@ pub(super) fn read_fault_length(text: &str) -> Result<u64, String> {
     match read_duration(text) {
         Ok(ms) if ms.is_multiple_of(60_000) => Ok(ms / 60_000),
         _ => Err("expected whole minutes on the community's clock, such as `0m`, `45m` or `2h`".to_owned()),
-    }
-}
-
-pub(super) fn read_parameter(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) if !name.is_empty() && !value.is_empty() => {
-            Ok((name.to_owned(), value.to_owned()))
-        }
-        _ => Err("expected a name, `=` and a value, such as `margin=0.02`".to_owned()),
     }
 }

@@ -7,10 +7,11 @@ use clap::Args;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 
+use crate::case::parameters::read_parameter;
 use crate::community::clock::grace;
 use crate::community::market::read_gate;
 use crate::community::read::Overrides;
-use crate::community::settings::{Settings, read_day, read_fault_length, read_parameter};
+use crate::community::settings::{Settings, read_day, read_fault_length};
 
 /// More arguments of `sim sweep`. A new field in the public `SweepArgs` would break struct literals.
 #[derive(Args, Clone, Debug, Default)]

@@ -24,7 +24,7 @@ struct Defaults {
 
 /// Each `byte` is an offset in the file.
 #[derive(Debug)]
-pub(super) enum Error {
+pub(crate) enum Error {
     Toml(toml::de::Error),
     Unknown { name: String, byte: usize },
     GivenTwice { name: String },
@@ -34,7 +34,7 @@ pub(super) enum Error {
 }
 
 impl Error {
-    pub(super) fn byte(&self) -> usize {
+    pub(crate) fn byte(&self) -> usize {
         match self {
             Self::Toml(error) => error.span().map_or(0, |span| span.start),
             Self::GivenTwice { .. } => 0,
@@ -69,8 +69,18 @@ impl fmt::Display for Error {
     }
 }
 
+/// Parses the value of the option `--parameter`.
+pub(crate) fn read_parameter(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() && !value.is_empty() => {
+            Ok((name.to_owned(), value.to_owned()))
+        }
+        _ => Err("expected a name, `=` and a value, such as `margin=0.02`".to_owned()),
+    }
+}
+
 /// Parses a scenario with its placeholders replaced. The `given` values replace the defaults.
-pub(super) fn parse<T: DeserializeOwned>(text: &str, given: &[(String, String)]) -> Result<T, Error> {
+pub(crate) fn parse<T: DeserializeOwned>(text: &str, given: &[(String, String)]) -> Result<T, Error> {
     let defaults: Defaults = toml::from_str(text).map_err(Error::Toml)?;
     let values = defaults.values(given)?;
 
@@ -234,7 +244,6 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::community::settings::read_parameter;
     use crate::support::rng::Rng;
 
     #[test]
