@@ -190,7 +190,7 @@ fn execute(command: Command) -> std::io::Result<bool> {
         Command::Raft(given) => commands::raft_with(&given.args, given.listing),
         Command::Disaster(args) => args.run(|given| commands::disaster_with(&given.args, given.listing)),
         Command::Explore(args) => match &args.file {
-            Some(file) => explore_scenario::run(file, &args.explore),
+            Some(file) => explore_scenario::run(file, &args.explore, &args.parameters),
             None => commands::explore(&args.explore),
         },
         Command::Exhaust(args) => exhaust::run(&args),

@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 use server::outln;
 
+use crate::case::parameters::read_parameter;
 use crate::case::settings::{self, NodeSettings};
 use crate::case::{Expect, RunSpec};
 use crate::community;
@@ -30,6 +31,9 @@ pub(crate) struct Arguments {
     /// A scenario file or a built-in example. Without one, each seed generates its own faults.
     #[arg(conflicts_with_all = ["virtual_s", "disasters", "parties"])]
     pub(crate) file: Option<PathBuf>,
+    /// Replaces a value in the scenario's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file", conflicts_with_all = ["virtual_s", "disasters", "parties"])]
+    pub(crate) parameters: Vec<(String, String)>,
     #[command(flatten)]
     pub(crate) explore: ExploreArgs,
 }
@@ -132,43 +136,45 @@ impl fmt::Display for Summary {
 }
 
 /// Validates the file before the first run, and returns its case.
-fn load(file: &Path, nodes: Option<u64>) -> io::Result<RunSpec> {
+fn load(file: &Path, nodes: Option<u64>, parameters: &[(String, String)]) -> io::Result<RunSpec> {
     let case = if community::is_scenario(file) {
         let overrides = community::Overrides {
             nodes,
             ..community::Overrides::default()
         };
-        community::load(file, overrides)
+        community::load_with(file, overrides, &community::Settings::of_parameters(parameters))
             .inspect(community::Scenario::print_warnings)
             .map(community::Scenario::into_case)
-    } else if nodes.is_some() {
-        return Err(io::Error::other(
-            "--nodes needs a scenario with a [community]; set `nodes` in the file",
-        ));
     } else {
-        RunSpec::load(file)
+        RunSpec::load_with(file, nodes, parameters)
     };
     case.map_err(io::Error::other)
 }
 
 /// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes to standard error.
-pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
+pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String)]) -> io::Result<bool> {
     let source = Source::open(file)?;
-    let case = load(&source.file, args.nodes)?;
+    let case = load(&source.file, args.nodes, parameters)?;
     // The child processes' own announcements are not shown.
     case.programs.iter().for_each(crate::program::announce);
     let (executable, path) = (std::env::current_exe()?, std::path::absolute(&source.file)?);
-    let nodes = args
-        .nodes
-        .map(|nodes| format!(" --nodes {nodes}"))
-        .unwrap_or_default();
-    let options = |seed: u64| format!("--seed {seed}{nodes}");
+    let options = |seed: u64| {
+        let mut words = vec!["--seed".to_owned(), seed.to_string()];
+        if let Some(nodes) = args.nodes {
+            words.extend(["--nodes".to_owned(), nodes.to_string()]);
+        }
+        for (name, value) in parameters {
+            words.push(format!("--parameter={name}={value}"));
+        }
+        words
+    };
+
     let summary = Mutex::new(Summary::new(&case));
     let total = args.seeds.end.saturating_sub(args.seeds.start);
     let jobs = usize::try_from(args.jobs).unwrap_or(1);
     let done = child::each(args.seeds.clone(), jobs, |seed| {
         let mut arguments = vec![OsString::from("replay"), path.clone().into()];
-        arguments.extend(options(seed).split(' ').map(OsString::from));
+        arguments.extend(options(seed).into_iter().map(OsString::from));
         let run = child::run_case(&executable, &arguments, Duration::from_secs(args.limit_s))?;
         if let Some(refusal) = run.outcome.refusal() {
             return Err(io::Error::other(format!("seed {seed} {refusal}")));
@@ -196,7 +202,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
             summary.failed.len(),
             program::name(),
             program::quoted(&file.display().to_string()),
-            options(first.seed)
+            program::shell_words(&options(first.seed))
         ),
     };
     let mut note = String::new();

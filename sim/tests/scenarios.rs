@@ -166,7 +166,7 @@ fn the_seed_option_replaces_the_seed_of_a_scenario() {
     assert_eq!(replaced["trace"], expected["trace"]);
     for refused in [
         ["scenario", &one, &two, "--seed=2"],
-        ["scenario", &one, "--seed=2", "--nodes=3"],
+        ["scenario", &one, "--seed=2", "--grace=15m"],
     ] {
         let out = sim(&refused);
         assert_eq!(out.status.code(), Some(2), "{refused:?}");

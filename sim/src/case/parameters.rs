@@ -1,4 +1,4 @@
-//! Puts the values of a scenario's `[parameters]` into its faults and its programs' commands.
+//! Puts the values of a scenario's `[parameters]` into its faults, its timing and its programs' commands.
 //!
 //! It works on the parsed TOML, so a value can't change the file's structure, and errors keep their lines.
 
@@ -63,7 +63,7 @@ impl fmt::Display for Error {
             }
             Self::Unused { name, .. } => write!(
                 f,
-                "nothing uses this parameter; add \"{{{name}}}\" to a [[fault]] or a `command`"
+                "nothing uses this parameter; add \"{{{name}}}\" to a [[fault]], a `command` or [timing]"
             ),
         }
     }
@@ -143,8 +143,17 @@ impl<'a> Substitution<'a> {
         for fault in tables(document, "fault") {
             for (key, value) in fault.iter_mut() {
                 for item in items(value) {
-                    self.in_fault(key.get_ref(), item)?;
+                    self.in_value(item, NODE_KEYS.contains(&key.get_ref().as_ref()))?;
                 }
+            }
+        }
+
+        if let Some(network) = document.get_mut("network") {
+            self.in_value(network, false)?;
+        }
+        for timing in tables(document, "timing") {
+            for (_, value) in timing.iter_mut() {
+                self.in_value(value, true)?;
             }
         }
 
@@ -156,11 +165,11 @@ impl<'a> Substitution<'a> {
         Ok(())
     }
 
-    fn in_fault(&mut self, key: &str, value: &mut Spanned<DeValue<'a>>) -> Result<(), Error> {
+    fn in_value(&mut self, value: &mut Spanned<DeValue<'a>>, takes_number: bool) -> Result<(), Error> {
         let Some(text) = value.get_ref().as_str() else {
             return Ok(());
         };
-        // Unlike a command, a fault has no other use for braces.
+        // Unlike a command, such a value has no other use for braces.
         if let Some(name) = placeholders(text).find(|name| !self.values.contains_key(*name)) {
             return Err(Error::Unknown {
                 name: name.to_owned(),
@@ -171,7 +180,7 @@ impl<'a> Substitution<'a> {
         let integer = self.integer(text);
         self.in_string(value.get_mut());
         if let Some(integer) = integer
-            && NODE_KEYS.contains(&key)
+            && takes_number
         {
             *value.get_mut() = integer;
         }

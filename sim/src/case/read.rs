@@ -6,13 +6,14 @@ use std::path::Path;
 
 use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use toml::Spanned;
 
 use super::expect::{Claim, CommunityExpectation};
 use super::settings::NodeSettings;
 use super::timing::OwnTiming;
-use super::{Expect, RunSpec};
+use super::{Expect, RunSpec, parameters};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step};
 use crate::program::ProgramTable;
@@ -88,6 +89,9 @@ struct Raw {
     #[serde(default, rename = "change")]
     changes: Vec<Spanned<ChangeEntry>>,
     trade_from: Option<Spanned<DurationText>>,
+    /// [`parameters::parse`] has already applied them.
+    #[serde(default, rename = "parameters")]
+    _parameters: IgnoredAny,
 }
 
 impl Raw {
@@ -185,9 +189,18 @@ pub(crate) fn read_corrupt(
 impl RunSpec {
     /// Reads and parses a case file.
     pub(crate) fn load(path: &Path) -> Result<Self, CaseError> {
+        Self::load_with(path, None, &[])
+    }
+
+    /// Like [`RunSpec::load`], with the options `--nodes` and `--parameter`.
+    pub(crate) fn load_with(
+        path: &Path,
+        nodes: Option<u64>,
+        parameters: &[(String, String)],
+    ) -> Result<Self, CaseError> {
         let file = path.display().to_string();
         match study::toml_file::read(path) {
-            Ok(text) => Self::parse(&file, &text),
+            Ok(text) => parse(&file, &text, nodes, parameters),
             Err(e) => Err(CaseError {
                 file,
                 line: 0,
@@ -198,18 +211,24 @@ impl RunSpec {
 
     /// Parses a case from `text`. `file` is the name to use in errors.
     pub(crate) fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
-        parse(file, text)
+        parse(file, text, None, &[])
     }
 }
 
-fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
+fn parse(
+    file: &str,
+    text: &str,
+    given_nodes: Option<u64>,
+    given_parameters: &[(String, String)],
+) -> Result<RunSpec, CaseError> {
     let error_at = |at: usize, what: String| CaseError {
         file: file.to_owned(),
         line: line_number(text, at),
         what,
     };
-    let raw: Raw = toml::from_str(text)
-        .map_err(|e| error_at(e.span().map_or(0, |span| span.start), e.message().to_owned()))?;
+    let raw: Raw =
+        parameters::parse(text, given_parameters).map_err(|e| error_at(e.byte(), e.to_string()))?;
+
     let in_range = |value: Option<&Spanned<u64>>, field: &str, default: u64, max: u64| match value {
         None => Ok(default),
         Some(value) if (1..=max).contains(value.get_ref()) => Ok(*value.get_ref()),
@@ -226,6 +245,7 @@ fn parse(file: &str, text: &str) -> Result<RunSpec, CaseError> {
     }
     let defaults = RunSpec::default();
     let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
+    let nodes = given_nodes.unwrap_or(nodes);
     let clients = match &raw.clients {
         _ if has_trade => 0,
         Some(clients)
@@ -459,7 +479,7 @@ mod tests {
             ),
             ("title = \"x\nnodes = 3", 1, ""),
         ] {
-            let error = parse("my.toml", text).unwrap_err();
+            let error = RunSpec::parse("my.toml", text).unwrap_err();
             assert_eq!(
                 (error.file.as_str(), error.line),
                 ("my.toml", line),
@@ -471,7 +491,7 @@ mod tests {
 
     #[test]
     fn omitted_fields_get_their_defaults() {
-        let case = parse("my.toml", "title = \"calm\"").unwrap();
+        let case = RunSpec::parse("my.toml", "title = \"calm\"").unwrap();
         assert_eq!(
             case,
             RunSpec {

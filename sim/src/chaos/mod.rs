@@ -49,6 +49,7 @@ use server::keys::identity;
 use server::outln;
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::case::parameters::read_parameter;
 use crate::env::clock::Time;
 use crate::support::{history_file, overwrite, trace};
 use crate::workload;
@@ -72,7 +73,7 @@ const FINAL_CHECKS_TIMEOUT: Duration = Duration::from_secs(60);
 const FULL_READ_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The options that a scenario replaces.
-const RANDOM_ONLY: [&str; 4] = ["nodes", "minutes", "clients", "faults"];
+const RANDOM_ONLY: [&str; 3] = ["minutes", "clients", "faults"];
 
 /// Injects faults into real node processes, with the simulator's clients and checkers.
 ///
@@ -87,9 +88,12 @@ pub struct Options {
     /// The default is --nodes nodes, with a snapshot interval chosen by the seed. A scenario takes only its timing from the file.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// How many nodes, without a cluster file.
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=9), conflicts_with = "cluster")]
-    nodes: u64,
+    /// How many nodes, without a cluster file; by default the scenario's, or else 5.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9), conflicts_with = "cluster")]
+    nodes: Option<u64>,
+    /// Replaces a value in the scenario's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file", conflicts_with_all = RANDOM_ONLY)]
+    parameters: Vec<(String, String)>,
     /// Minutes until the last fault ends; fractions such as 0.25 are allowed.
     #[arg(long, value_name = "M", default_value_t = 1.0)]
     minutes: f64,
@@ -208,7 +212,7 @@ async fn run(options: &Options) -> io::Result<Report> {
     let log = EventLog::new(time.clone(), !options.json);
     let ids: Vec<u64> = match &given {
         Some(cluster) => cluster.nodes.iter().map(|node| node.id).collect(),
-        None => (1..=options.nodes).collect(),
+        None => (1..=options.nodes.unwrap_or(5)).collect(),
     };
     // The clients assume that node ids count up from 1.
     if ids.iter().copied().ne(1..=ids.len() as u64) {

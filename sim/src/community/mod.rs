@@ -32,6 +32,7 @@ use study::Replay;
 
 pub use self::command::{Options, Output, execute};
 pub(crate) use self::command::{execute_with, sibling_folder};
+pub(crate) use self::read::load_with;
 pub use self::read::{Overrides, is_scenario, load};
 pub(crate) use self::settings::Settings;
 use crate::case::RunSpec;

@@ -24,15 +24,24 @@ pub(crate) struct Settings {
     /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those faults.
     #[arg(long, value_name = "LENGTH", value_parser = read_fault_length)]
     pub(super) fault_length: Option<u64>,
-    /// With a community: replaces a value in the file's table `parameters`. May be repeated.
+    /// Replaces a value in the file's table `parameters`. May be repeated.
     #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter)]
-    pub(super) parameters: Vec<(String, String)>,
+    pub(crate) parameters: Vec<(String, String)>,
     /// With a community: replaces the seed in the variant's `bids = { random = SEED }`.
     #[arg(long, value_name = "SEED")]
     pub(super) bid_seed: Option<u64>,
     /// The file through which the runs of a sweep share their fault-free run.
     #[arg(long, hide = true)]
     pub(super) fault_free_cache: Option<PathBuf>,
+}
+
+impl Settings {
+    pub(crate) fn of_parameters(parameters: &[(String, String)]) -> Self {
+        Settings {
+            parameters: parameters.to_vec(),
+            ..Settings::default()
+        }
+    }
 }
 
 /// Reads a date without a time.

@@ -19,6 +19,7 @@ use server::outln;
 use self::scenario::Template;
 use self::summary::{Run, Summary};
 use self::topology::Topology;
+use crate::case::parameters::read_parameter;
 use crate::case::timing::ClusterFile;
 use crate::examples::Source;
 use crate::support::child;
@@ -36,6 +37,9 @@ pub(crate) struct Arguments {
     /// A cluster file, whose `network`, `[timing]` and number of nodes replace the scenario's.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
+    /// Replaces a value in the scenario's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file")]
+    parameters: Vec<(String, String)>,
     /// Also tries each topology with one node that is dead, paused or undiallable, loses large packets, or has a hung or slow disk.
     #[arg(long)]
     node_faults: bool,
@@ -123,7 +127,7 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let cluster = args.cluster.as_deref().map(ClusterFile::read).transpose()?;
     let source = args.file.as_deref().map(Source::open).transpose()?;
     let file = source.as_ref().map(|source| source.file.as_path());
-    let template = Template::new(file, cluster.as_ref(), args.nodes, args.seed)?;
+    let template = Template::new(file, cluster.as_ref(), args.nodes, args.seed, &args.parameters)?;
     let topologies = args.topologies(template.case().nodes)?;
 
     let mut inputs = Vec::from_iter(args.file.iter().chain(&args.cluster).cloned());

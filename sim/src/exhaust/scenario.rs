@@ -71,6 +71,7 @@ impl Template {
         cluster: Option<&ClusterFile>,
         nodes: Option<u64>,
         seed: Option<u64>,
+        parameters: &[(String, String)],
     ) -> io::Result<Template> {
         let invalid = |what: String| {
             let file = file.unwrap_or(Path::new("")).display();
@@ -81,7 +82,7 @@ impl Template {
                 let what = "a scenario with a [community] can't be run in every topology; expected one with meters, a [workload] or a [[program]]";
                 return Err(invalid(what.to_owned()));
             }
-            Some(file) => RunSpec::load(file),
+            Some(file) => RunSpec::load_with(file, None, parameters),
             None => RunSpec::parse("the built-in scenario", PROBES_ONLY),
         };
         let given = given.map_err(io::Error::other)?;
@@ -239,7 +240,7 @@ mod tests {
             "/scenarios/ppa-partition.toml"
         ));
         for file in [None, Some(with_program), Some(with_trade)] {
-            let template = Template::new(file, None, Some(3), None).expect("a valid scenario");
+            let template = Template::new(file, None, Some(3), None, &[]).expect("a valid scenario");
             assert_eq!(template.has_dropped, file.is_some());
             for topology in Topology::all(3, true) {
                 let case = template.scenario(&topology);

@@ -26,3 +26,8 @@ pub fn is_in_checkout() -> bool {
     let places: [std::io::Result<PathBuf>; 2] = [std::env::current_exe(), std::env::current_dir()];
     places.into_iter().flatten().any(|place| place.starts_with(&root))
 }
+
+/// Joins arguments to a line that a shell splits into the same ones.
+pub(crate) fn shell_words(words: &[String]) -> String {
+    Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
+}

@@ -65,7 +65,7 @@ const TICK: Duration = Duration::from_millis(5);
 /// Runs a scenario file or a built-in example, prints the report, and returns whether it passed.
 pub(super) async fn main(name: &Path, options: &Options) -> io::Result<bool> {
     let cluster_file = options.cluster.as_deref().map(ClusterFile::read).transpose()?;
-    let mut case = load(name)?;
+    let mut case = load(name, options)?;
     case.seed = options.seed.unwrap_or(case.seed);
     case.timing = cluster_file.as_ref().map(|file| file.timing).or(case.timing);
     can_write(options.html.as_deref())?;
@@ -110,7 +110,7 @@ pub(super) async fn main(name: &Path, options: &Options) -> io::Result<bool> {
 }
 
 /// Reads the scenario, and refuses it unless real processes can do all of it.
-fn load(name: &Path) -> io::Result<RunSpec> {
+fn load(name: &Path, options: &Options) -> io::Result<RunSpec> {
     let refusal = |what: &str| {
         invalid(format!(
             "{}: only `{} scenario` can run {what}. Real processes support the faults {}",
@@ -125,7 +125,8 @@ fn load(name: &Path) -> io::Result<RunSpec> {
         return Err(refusal("a `[community]`"));
     }
 
-    let case = RunSpec::load(&source.file).map_err(io::Error::other)?;
+    let case =
+        RunSpec::load_with(&source.file, options.nodes, &options.parameters).map_err(io::Error::other)?;
     let unsupported = supported::unsupported(&case);
     if !unsupported.is_empty() {
         return Err(refusal(&list(unsupported)));
