@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::outage;
 use super::run_report::RunReport;
 use super::sidelined::{self, Sidelined, Write, overlap};
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
-use crate::support::availability::{Availability, Wait, WaitAtNode, Warning};
+use crate::support::availability::{Availability, Wait, WaitAtNode, Warning, longest};
 
 /// After a failed write, clients count as still trying if one of them sends another within this time.
 const RETRY_MS: u64 = 5_000;
@@ -27,27 +28,30 @@ impl RunReport {
         let all_writes = sidelined::writes(events);
         let sidelined = Sidelined::of(events);
         let writes = sidelined.leave_out(&all_writes);
-        let longest_outage = longest(outages(&writes, end_ms));
+        let test_writes = outage::has_test_writes(events);
+        let longest_outage = if test_writes {
+            longest(&outage::tick_waits(events, end_ms))
+        } else {
+            longest(&outages(&writes, end_ms))
+        };
+
         let failed = endings(&writes).filter(|(attempt, ended_ms, ending)| {
             let overlaps = |wait: Wait| attempt.asked_ms < wait.from_ms + wait.ms && *ended_ms > wait.from_ms;
             *ending == Step::Failed && longest_outage.is_some_and(overlaps)
         });
         Availability {
             longest_outage,
+            test_writes,
             longest_cut_off_wait: longest_sidelined(&sidelined, &all_writes, end_ms),
             ignores_warnings: report.is_real(),
             outage_nodes: failed.map(|(attempt, ..)| attempt.node).collect(),
-            longest_certificate_wait: longest(certificate_waits(events, end_ms)),
+            longest_certificate_wait: longest(&certificate_waits(events, end_ms)),
             elections: BTreeSet::from_iter(terms).len() as u64,
             commonest_warning: warnings
                 .filter(|warning| warning.count > 0)
                 .min_by_key(|warning| Reverse(warning.count)),
         }
     }
-}
-
-fn longest(waits: Vec<Wait>) -> Option<Wait> {
-    waits.into_iter().min_by_key(|wait| Reverse(wait.ms))
 }
 
 /// The longest time in which a sidelined node acknowledged none of its own clients' writes.
@@ -65,11 +69,6 @@ fn longest_sidelined(sidelined: &Sidelined, writes: &[Write], end_ms: u64) -> Op
         }
     }
     waits.into_iter().min_by_key(|at_node| Reverse(at_node.wait.ms))
-}
-
-fn wait(from_ms: u64, until_ms: u64, ongoing: bool) -> Wait {
-    let ms = until_ms - from_ms;
-    Wait { ms, from_ms, ongoing }
 }
 
 /// What happens to a write. Of simultaneous steps, the earlier variant comes first.
@@ -105,7 +104,11 @@ fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
     let (mut outages, mut since_ms, mut open, mut previous_ms) = (Vec::new(), None, 0_u64, 0);
     for (at_ms, step) in steps {
         if open == 0 && at_ms > previous_ms + RETRY_MS {
-            outages.extend(since_ms.take().map(|since_ms| wait(since_ms, previous_ms, false)));
+            outages.extend(
+                since_ms
+                    .take()
+                    .map(|since_ms| Wait::between(since_ms, previous_ms, false)),
+            );
         }
         let began_ms = *since_ms.get_or_insert(at_ms);
         open = if step == Step::Sent {
@@ -114,14 +117,14 @@ fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
             open.saturating_sub(1)
         };
         if step == Step::Acknowledged {
-            outages.push(wait(began_ms, at_ms, false));
+            outages.push(Wait::between(began_ms, at_ms, false));
             since_ms = (open > 0).then_some(at_ms);
         }
         previous_ms = at_ms;
     }
     let ongoing = open > 0 || end_ms <= previous_ms + RETRY_MS;
     let until_ms = if ongoing { end_ms } else { previous_ms };
-    outages.extend(since_ms.map(|since_ms| wait(since_ms, until_ms, ongoing)));
+    outages.extend(since_ms.map(|since_ms| Wait::between(since_ms, until_ms, ongoing)));
     outages
 }
 
@@ -141,9 +144,13 @@ fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
             _ => continue,
         }
         let done = made_ms.extract_if(..=certified, |_, _| true);
-        waits.extend(done.map(|(_, from_ms)| wait(from_ms, event.at_ms, false)));
+        waits.extend(done.map(|(_, from_ms)| Wait::between(from_ms, event.at_ms, false)));
     }
-    waits.extend(made_ms.into_values().map(|from_ms| wait(from_ms, end_ms, true)));
+    waits.extend(
+        made_ms
+            .into_values()
+            .map(|from_ms| Wait::between(from_ms, end_ms, true)),
+    );
     waits
 }
 
@@ -170,7 +177,7 @@ mod tests {
             };
             (*at_ms, attempt)
         };
-        longest(outages(&Vec::from_iter(writes.iter().map(write)), 60_000))
+        longest(&outages(&Vec::from_iter(writes.iter().map(write)), 60_000))
     }
 
     #[test]
@@ -181,13 +188,13 @@ mod tests {
             // Idle clients are no outage, even after a failure.
             (
                 vec![(0, 5, Done), (30_000, 30_008, Done)],
-                Some(wait(30_000, 30_008, false)),
+                Some(Wait::between(30_000, 30_008, false)),
             ),
             (
                 vec![(100, 300, NoResponse), (30_000, 30_008, Done)],
-                Some(wait(100, 300, false)),
+                Some(Wait::between(100, 300, false)),
             ),
-            (vec![(100, 300, NoResponse)], Some(wait(100, 300, false))),
+            (vec![(100, 300, NoResponse)], Some(Wait::between(100, 300, false))),
             // The pauses between retries count.
             (
                 vec![
@@ -195,16 +202,16 @@ mod tests {
                     (3_000, 3_001, NoResponse),
                     (6_000, 6_010, Done),
                 ],
-                Some(wait(100, 6_010, false)),
+                Some(Wait::between(100, 6_010, false)),
             ),
             (
                 vec![(1_000, 1_005, Done), (0, 4_000, NoResponse), (3_990, 4_000, Done)],
-                Some(wait(1_005, 4_000, false)),
+                Some(Wait::between(1_005, 4_000, false)),
             ),
             // The final checks don't.
             (
                 vec![(7_000, 61_000, Done), (61_000, 200_000, Done)],
-                Some(wait(7_000, 60_000, true)),
+                Some(Wait::between(7_000, 60_000, true)),
             ),
         ] {
             assert_eq!(outage(&writes), expected, "{writes:?}");
@@ -230,9 +237,9 @@ mod tests {
         assert_eq!(
             certificate_waits(&events, 1_200),
             [
-                wait(100, 900, false),
-                wait(200, 900, false),
-                wait(1_000, 1_200, true)
+                Wait::between(100, 900, false),
+                Wait::between(200, 900, false),
+                Wait::between(1_000, 1_200, true)
             ]
         );
     }

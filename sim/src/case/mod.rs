@@ -10,6 +10,7 @@ pub mod expect;
 mod forger;
 mod frozen;
 pub(crate) mod guarantees;
+mod outage;
 pub(crate) mod parameters;
 mod read;
 pub(crate) mod related;

@@ -89,6 +89,7 @@ struct Raw {
     #[serde(default, rename = "change")]
     changes: Vec<Spanned<ChangeEntry>>,
     trade_from: Option<Spanned<DurationText>>,
+    test_writes: Option<Spanned<bool>>,
     /// [`parameters::parse`] has already applied them.
     #[serde(default, rename = "parameters")]
     _parameters: IgnoredAny,
@@ -124,6 +125,24 @@ impl Raw {
             )),
             _ => Ok(()),
         }
+    }
+
+    /// This is decided on reading, because shrinking drops expectations, which must not change the run.
+    fn read_test_writes(&self, expect: &[Expect]) -> Result<Option<bool>, Mistake> {
+        let Some(given) = &self.test_writes else {
+            let limits_outage = expect
+                .iter()
+                .any(|expect| matches!(expect, Expect::WritesResume(_)));
+            return Ok(limits_outage.then_some(true));
+        };
+
+        if self.meters.is_empty() {
+            return Err(Mistake::at(
+                given,
+                "`test_writes` needs a trade; add the lists `meter` and `ppa`, or remove it",
+            ));
+        }
+        Ok(Some(*given.get_ref()))
     }
 
     fn read_trade(&self, nodes: u64, duration_ms: u64) -> Result<Option<Trade>, Mistake> {
@@ -360,7 +379,7 @@ fn parse(
         }
     }
     let steps = syntax::steps(&timed);
-    let trade = raw.read_trade(nodes, duration_ms).map_err(of_mistake)?;
+    let mut trade = raw.read_trade(nodes, duration_ms).map_err(of_mistake)?;
     let mut expect = Vec::new();
     for sentence in &raw.expect {
         let error_here = |what| error_at(sentence.span().start, what);
@@ -377,6 +396,12 @@ fn parse(
         }
         expect.push(expectation);
     }
+
+    let test_writes = raw.read_test_writes(&expect).map_err(of_mistake)?;
+    if let Some(trade) = &mut trade {
+        trade.test_writes = test_writes;
+    }
+
     Ok(RunSpec {
         title: raw.title,
         about: raw.about,

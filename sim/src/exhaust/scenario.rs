@@ -122,7 +122,7 @@ impl Template {
             .expect
             .iter()
             .filter(|expect| matches!(expect, Expect::Community(_)));
-        let case = RunSpec {
+        let mut case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),
             nodes,
@@ -139,6 +139,10 @@ impl Template {
             expect: of_trade.cloned().collect(),
             ..RunSpec::default()
         };
+        if let Some(trade) = &mut case.trade {
+            trade.test_writes.get_or_insert(true);
+        }
+
         let has_faults = !given.steps.is_empty()
             || !given.corrupt.is_empty()
             || given.drawn

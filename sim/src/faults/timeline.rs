@@ -105,6 +105,12 @@ pub enum EventKind {
     /// At the end of the run: a period in which the nodes and their links stayed as they were.
     #[doc(hidden)]
     Lasting(Box<Period>),
+    /// The test writes of the tick at this time are sent. The creation of the PPAs counts as the first tick.
+    #[doc(hidden)]
+    TickSent(u64),
+    /// A test write of the tick at this time is confirmed, and none of a later tick was before.
+    #[doc(hidden)]
+    TickConfirmed(u64),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.

@@ -1,13 +1,22 @@
 //! What faults cost the clients of a run, and the worst of many runs.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use checkers::wording::nodes;
 use serde::{Deserialize, Serialize};
 
-/// The names of the two kinds of [`Wait`].
+/// The names of the kinds of [`Wait`].
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
+const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
 const CERTIFICATE: &str = "longest wait for a certificate after a seal";
+
+const TEST_WRITES: &str =
+    "test writes measured that to within 100 ms; they add load, so a run without them can differ";
+
+fn outage_name(has_test_writes: bool) -> &'static str {
+    if has_test_writes { OUTAGE } else { OWN_CLIENTS }
+}
 
 /// A time in which something was awaited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +26,18 @@ pub(crate) struct Wait {
     pub(crate) from_ms: u64,
     /// Whether it was still going on when the measurement ended.
     pub(crate) ongoing: bool,
+}
+
+impl Wait {
+    pub(crate) fn between(from_ms: u64, until_ms: u64, ongoing: bool) -> Self {
+        let ms = until_ms - from_ms;
+        Wait { ms, from_ms, ongoing }
+    }
+}
+
+/// The first of the longest waits.
+pub(crate) fn longest(waits: &[Wait]) -> Option<Wait> {
+    waits.iter().copied().min_by_key(|wait| Reverse(wait.ms))
 }
 
 impl std::fmt::Display for Wait {
@@ -47,6 +68,9 @@ pub(crate) struct Warning {
 pub(crate) struct Availability {
     /// `None` if no client wrote.
     pub(crate) longest_outage: Option<Wait>,
+    /// Whether test writes measured that. Otherwise it depends on when the clients happened to write.
+    #[serde(default)]
+    pub(crate) test_writes: bool,
     /// The nodes at which writes failed in that time.
     pub(crate) outage_nodes: BTreeSet<u64>,
     /// The longest wait at a node that was cut off or down while a majority existed elsewhere, which is no outage of the cluster.
@@ -64,14 +88,19 @@ impl Availability {
     /// One line for each figure that was measured.
     pub(crate) fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
+        let outage = outage_name(self.test_writes);
         match self.longest_outage {
-            Some(wait) if self.outage_nodes.is_empty() => lines.push(format!("{OUTAGE}: {wait}")),
+            Some(wait) if self.outage_nodes.is_empty() => lines.push(format!("{outage}: {wait}")),
             Some(wait) => lines.push(format!(
-                "{OUTAGE}: {wait}; writes failed at {}",
+                "{outage}: {wait}; writes failed at {}",
                 nodes(&self.outage_nodes)
             )),
             None => {}
         }
+        if self.test_writes && self.longest_outage.is_some() {
+            lines.push(TEST_WRITES.to_owned());
+        }
+
         if let Some(WaitAtNode { node, wait }) = self.longest_cut_off_wait {
             lines.push(format!(
                 "longest wait at a node that was cut off or down: {wait}, at n{node}"
@@ -106,12 +135,15 @@ struct WaitOfRun {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Worst {
     longest_outage: Option<WaitOfRun>,
+    test_writes: bool,
     longest_certificate_wait: Option<WaitOfRun>,
 }
 
 impl Worst {
     /// Adds a run. The result doesn't depend on the order in which runs are added.
     pub(crate) fn add(&mut self, run: &str, availability: &Availability) {
+        self.test_writes |= availability.test_writes;
+
         for (worst, wait) in [
             (&mut self.longest_outage, availability.longest_outage),
             (
@@ -130,14 +162,18 @@ impl Worst {
 
     /// One line for each kind of wait that some run had.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let waits = [
-            (OUTAGE, &self.longest_outage),
-            (CERTIFICATE, &self.longest_certificate_wait),
-        ];
-        Vec::from_iter(waits.into_iter().filter_map(|(what, worst)| {
-            let WaitOfRun { run, wait } = worst.as_ref()?;
-            Some(format!("{what}: {wait}, in {run}"))
-        }))
+        let mut lines = Vec::new();
+        if let Some(WaitOfRun { run, wait }) = &self.longest_outage {
+            lines.push(format!("{}: {wait}, in {run}", outage_name(self.test_writes)));
+            if self.test_writes {
+                lines.push(TEST_WRITES.to_owned());
+            }
+        }
+
+        if let Some(WaitOfRun { run, wait }) = &self.longest_certificate_wait {
+            lines.push(format!("{CERTIFICATE}: {wait}, in {run}"));
+        }
+        lines
     }
 }
 
@@ -167,7 +203,7 @@ mod tests {
             }
             assert_eq!(
                 worst.lines(),
-                [format!("{OUTAGE}: 0.009 s, from 1.000 s to the end, in b")]
+                [format!("{OWN_CLIENTS}: 0.009 s, from 1.000 s to the end, in b")]
             );
         }
     }

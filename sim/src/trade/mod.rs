@@ -30,6 +30,8 @@ pub(crate) struct Trade {
     pub(crate) ppas: Vec<Ppa>,
     /// In chronological order.
     pub(crate) changes: Vec<Change>,
+    /// Whether test writes measure the outage. With `None`, the scenario leaves that open, and only `exhaust` sends them.
+    pub(crate) test_writes: Option<bool>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +105,10 @@ impl Ppa {
 }
 
 impl Trade {
+    pub(crate) fn has_test_writes(&self) -> bool {
+        self.test_writes == Some(true)
+    }
+
     /// When an epoch's meter values are due.
     pub(crate) fn report_ms(&self, epoch: u64) -> u64 {
         self.start_ms + epoch * EPOCH_INTERVAL_MS

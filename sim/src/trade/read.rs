@@ -104,6 +104,7 @@ impl Lists<'_> {
             meters: Vec::new(),
             ppas: Vec::new(),
             changes: Vec::new(),
+            test_writes: None,
         };
         for entry in self.meters {
             let meter = self.read_meter(entry.get_ref(), &trade);

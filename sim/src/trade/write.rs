@@ -13,6 +13,10 @@ impl Trade {
         if self.start_ms > 0 {
             keys.push(format!("trade_from = \"{}\"", duration(self.start_ms)));
         }
+        if let Some(test_writes) = self.test_writes {
+            keys.push(format!("test_writes = {test_writes}"));
+        }
+
         keys.push(list("meter", self.meters.iter().map(meter_fields)));
         keys.push(list("ppa", self.ppas.iter().map(ppa_fields)));
         keys.push(list(

@@ -27,6 +27,7 @@ pub mod roster;
 mod services;
 mod stand_in;
 mod stream;
+mod test_writes;
 mod trade;
 mod week;
 
@@ -50,6 +51,7 @@ pub(crate) use self::own_trade::OwnTrade;
 use self::rest::{Goal, Rest};
 pub(crate) use self::services::Trader;
 use self::stand_in::Activity;
+use self::test_writes::TestWrites;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::faults::Fault;
@@ -374,7 +376,8 @@ impl Workload {
         if let Some(trade) = &self.settings.trade {
             self.begin_phase("the trade's PPAs, meter values and changes are confirmed");
             let admin = async { Ok(self.run_admin().await) };
-            let ((), admin) = futures::try_join!(trade.run(|name| self.client(name)), admin)?;
+            let test_writes = TestWrites::new(&self.network, &self.time, &self.load);
+            let ((), admin) = futures::try_join!(trade.run(|name| self.client(name), test_writes), admin)?;
             return Ok(admin);
         }
 

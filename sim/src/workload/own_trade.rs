@@ -13,6 +13,7 @@ use serde_json::json;
 use super::client::{Client, outcome_of, record_attempt};
 use super::final_checks::restart_of;
 use super::http::{NoResponse, Response};
+use super::test_writes::TestWrites;
 use crate::support::trace;
 use crate::trade::bills::{Bill, Bills};
 use crate::trade::requests::Request;
@@ -42,18 +43,33 @@ impl OwnTrade {
     }
 
     /// Returns when the faults have ended and all PPAs, meter values and changes are confirmed. `client` makes a client with a name.
-    pub(super) async fn run(&self, client: impl Fn(&str) -> Client) -> Result<(), String> {
+    pub(super) async fn run(
+        &self,
+        client: impl Fn(&str) -> Client,
+        test_writes: TestWrites<'_>,
+    ) -> Result<(), String> {
         let mut founder = client("founder");
         founder.await_start().await;
         if let Some(request) = self.trade.creation() {
-            founder.confirm(request).await?;
+            let creation = founder.confirm(request);
+            if self.trade.has_test_writes() {
+                test_writes.as_first_tick(creation).await?;
+            } else {
+                creation.await?;
+            }
         }
 
         let sites = (1..=founder.load.nodes)
             .map(|node| client(&format!("site{node}")).report_and_seal(&self.trade, node));
         let queues = self.trade.change_queues().into_iter().zip(1..);
         let changes = queues.map(|(queue, number)| client(&format!("change{number}")).send_changes(queue));
-        futures::try_join!(try_join_all(sites), try_join_all(changes))?;
+        let ticks = async {
+            if self.trade.has_test_writes() {
+                test_writes.run().await;
+            }
+            Ok(())
+        };
+        futures::try_join!(try_join_all(sites), try_join_all(changes), ticks)?;
 
         founder.sleep_until(founder.load.until_ms).await;
         Ok(())

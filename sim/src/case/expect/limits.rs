@@ -4,11 +4,13 @@ use checkers::coverage;
 use checkers::wording::{counted, list};
 
 use crate::case::RunSpec;
+use crate::case::outage::{has_test_writes, steps_that_struck, tick_waits};
 use crate::case::report::Report;
 use crate::case::sidelined::{self, Sidelined};
 use crate::case::verdict::Verdict;
 use crate::faults::duration::duration;
-use crate::faults::timeline::{AttemptResult, Event, EventKind};
+use crate::faults::timeline::{AttemptResult, Event};
+use crate::support::availability::longest;
 
 /// Counters of the built-in clients that a report omits when they are 0, as it does with coverage states.
 const OUTCOMES: [&str; 5] = [
@@ -19,10 +21,64 @@ const OUTCOMES: [&str; 5] = [
     "requests without an answer",
 ];
 
+/// Judges `writes resume within` by the test writes, or else by the run's own clients.
+pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
+    if has_test_writes(events) {
+        check_test_writes(events, within_ms, faults_end_ms)
+    } else {
+        check_own_writes(events, within_ms, faults_end_ms)
+    }
+}
+
+/// Checks that no tick waited longer than `within_ms`. A wait that outlasts the faults counts in full.
+fn check_test_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
+    let waits = tick_waits(events, events.last().map_or(0, |event| event.at_ms));
+    let Some(outage) = longest(&waits) else {
+        return Verdict::NotChecked("no test write was sent".into());
+    };
+    let waited = format!("{}, from {}", duration(outage.ms), duration(outage.from_ms));
+    let steps = steps_that_struck(events, faults_end_ms);
+
+    if outage.ms > within_ms {
+        let suspects_ms = steps
+            .iter()
+            .map(|(at_ms, ..)| *at_ms)
+            .filter(|at_ms| *at_ms <= outage.from_ms + within_ms);
+        let mut why = format!("no test write was confirmed for {waited}");
+        if let Some(nearest_ms) = suspects_ms.min_by_key(|at_ms| at_ms.abs_diff(outage.from_ms)) {
+            why += &format!(", after {}", describe_step(&steps, nearest_ms));
+        }
+        return Verdict::wrong(why);
+    }
+    if waits.iter().any(|wait| wait.ongoing) {
+        return Verdict::NotChecked("the run ended while writes were waiting".into());
+    }
+
+    let measured_until_ms = waits.last().map_or(0, |wait| wait.from_ms + wait.ms);
+    if !steps
+        .iter()
+        .any(|(at_ms, _, is_fault)| *is_fault && *at_ms < measured_until_ms)
+    {
+        return Verdict::NotChecked("no write was sent after a fault".into());
+    }
+    Verdict::Met(format!(
+        "{} of test writes; the longest wait was {waited}",
+        counted(waits.len() as u64, "tick(s)")
+    ))
+}
+
+fn describe_step(steps: &[(u64, String, bool)], at_ms: u64) -> String {
+    let causes = steps
+        .iter()
+        .filter(|(step_ms, ..)| *step_ms == at_ms)
+        .map(|(_, cause, _)| cause);
+    format!("the step at {} ({})", duration(at_ms), list(causes))
+}
+
 /// Checks that after every fault step and every exit of a process before `faults_end_ms`, some node acknowledges a new write within
 /// `within_ms`. Time counts only from when a client waits for a write, so that idle clients don't look like an outage. Nor do those
 /// that wait at a [sidelined] node.
-pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
+fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
     let writes = Sidelined::of(events).leave_out(&sidelined::writes(events));
     let end_ms = events.last().map_or(0, |event| event.at_ms);
     // The wait for a write from `from_ms` on, when it began, and whether it ended. `None` if no client waited before the faults ended.
@@ -75,10 +131,7 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
             .min_by_key(|at_ms| at_ms.abs_diff(since_ms))
             .unwrap_or(*fault_ms);
         if waited_ms > within_ms {
-            let describe = |at_ms: u64| {
-                let causes = steps.iter().filter(|step| step.0 == at_ms).map(|step| &step.1);
-                format!("the step at {} ({})", duration(at_ms), list(causes))
-            };
+            let describe = |at_ms: u64| describe_step(&steps, at_ms);
             let next_ms = later_ms.into_iter().find(|at_ms| *at_ms > blamed_ms);
             let next = next_ms.map(|at_ms| format!(", which was followed by {}", describe(at_ms)));
             let (waited, blamed, next) = (duration(waited_ms), describe(blamed_ms), next.unwrap_or_default());
@@ -101,23 +154,6 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
             duration(*at_ms)
         )),
     }
-}
-
-/// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and whether it begins a fault.
-fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
-    let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
-        EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
-        _ => None,
-    }));
-    let early = events.iter().take_while(|event| event.at_ms < until_ms);
-    let steps = early.filter_map(|event| match &event.what {
-        EventKind::Fault(fault) if !missed.contains(&(event.at_ms, fault)) => {
-            Some((event.at_ms, fault.to_string(), !fault.is_ending()))
-        }
-        EventKind::Stopped(_) => Some((event.at_ms, format!("{} exits", event.who), true)),
-        _ => None,
-    });
-    steps.collect()
 }
 
 /// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
@@ -164,7 +200,7 @@ mod tests {
     use super::AttemptResult::{Done, NoResponse};
     use super::*;
     use crate::faults::Fault;
-    use crate::faults::timeline::Attempt;
+    use crate::faults::timeline::{Attempt, EventKind};
     use crate::support::trace::Origin;
 
     /// Judges writes, each with its start, end and result, after a partition at 1 s.
