@@ -11,7 +11,7 @@ use super::related;
 use super::report::Report;
 use super::run_report::RunReport;
 use super::settings::DrawnSetting;
-use super::trade_result::TradeResult;
+use super::trade_result::{NO_BILLS, TradeResult};
 use super::verdict::Verdict;
 use crate::program::ProgramReport;
 use crate::support::availability::Availability;
@@ -37,6 +37,7 @@ pub(crate) struct Assessment<'a> {
     pub(crate) availability: Availability,
     pub(crate) missed: Vec<Missed>,
     pub(crate) trade: Option<&'a TradeResult>,
+    lacks_bills: bool,
     pub(crate) drawn_settings: &'a [DrawnSetting],
     /// Whether the run passed.
     pub(crate) ok: bool,
@@ -57,15 +58,27 @@ impl<'a> Assessment<'a> {
             nodes: fault.nodes(),
             why,
         }));
+        let idle = case
+            .corrupt
+            .keys()
+            .filter(|node| !report.timeline.has_misbehaved(**node));
+        missed.extend(idle.map(|node| Missed {
+            at_ms: 0,
+            fault: "corrupt",
+            nodes: vec![*node],
+            why: "the dishonest node never had anything to falsify or withhold",
+        }));
         missed.sort_by_key(|missed| missed.at_ms);
+
         Assessment {
             report,
             programs: &run.programs,
             trade: run.trade.as_ref(),
+            lacks_bills: case.lacks_bills(report),
             drawn_settings: &run.drawn_settings,
             availability: run.availability(),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
-            ok: expectations.iter().all(|(_, verdict)| verdict.is_met()),
+            ok: expectations.iter().all(|(_, verdict)| verdict.is_met()) && !case.fails_without_bills(report),
             guarantees,
             expectations,
             missed,
@@ -114,6 +127,10 @@ impl<'a> Assessment<'a> {
             };
             parts.push(format!("{} violated{as_expected}", list(violated)));
         }
+        if self.lacks_bills {
+            parts.push(NO_BILLS.to_owned());
+        }
+
         parts.extend(tally(self.expectations[1..].iter().map(|(_, verdict)| verdict)));
         if all_hold {
             parts.push("no guarantee violated".to_owned());

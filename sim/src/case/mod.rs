@@ -10,6 +10,7 @@ pub mod expect;
 mod forger;
 mod frozen;
 pub(crate) mod guarantees;
+mod notes;
 mod outage;
 pub(crate) mod parameters;
 mod read;
@@ -236,9 +237,13 @@ impl RunSpec {
     /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees hold is left out.
     pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
         let verdicts = self.judge(report).into_iter().skip(1);
-        verdicts
-            .filter_map(|(what, met)| Some(format!("{what}: {}", met.err()?)))
-            .collect()
+        let mut unmet =
+            Vec::from_iter(verdicts.filter_map(|(what, met)| Some(format!("{what}: {}", met.err()?))));
+
+        if self.fails_without_bills(report) {
+            unmet.push(trade_result::NO_BILLS.to_owned());
+        }
+        unmet
     }
 
     /// The part of [`RunSpec::unmet`] that had nothing to check in this run. A counter that never appeared is not among it, because a
@@ -284,6 +289,11 @@ impl RunSpec {
             return self.clients + self.nodes;
         }
         self.clients
+    }
+
+    /// Whether a node may forge the log, in which case the run has no final checks.
+    pub(crate) fn has_log_forger(&self) -> bool {
+        self.corrupt.values().any(|how| how.what.forges_log())
     }
 
     pub(crate) fn has_programs(&self) -> bool {

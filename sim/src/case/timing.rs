@@ -112,15 +112,32 @@ impl RunSpec {
         self.steps.iter().filter(is_beyond).count() as u64
     }
 
-    /// Sentences about the cluster's own timing, if it has one.
-    pub(crate) fn timing_notes(&self) -> Vec<String> {
-        let mut notes = Vec::from_iter(self.timing.map(|timing| format!("The timing is {timing}.")));
+    fn describe_timing(&self) -> String {
+        let Some(timing) = self.timing else {
+            if self.is_wide_area() {
+                return "The timing is \"wan\", because a fault sets a round trip, packet loss or bandwidth. A failover then takes seconds; \
+                        `network = \"lan\"` keeps the short timeouts.".to_owned();
+            }
+            return "The timing is \"lan\", the default.".to_owned();
+        };
+
+        let is_same =
+            |network: &&str| OwnTiming::read(Some(&toml::Value::from(*network)), None) == Ok(timing);
+        let mut text = match ["lan", "wan"].into_iter().find(is_same) {
+            Some(network) => format!("The timing is \"{network}\": {timing}."),
+            None => format!("The timing is {timing}."),
+        };
+
         let percent = limits_percent(self.grace_ms());
-        if self.timing.is_some() && percent > 100 {
-            notes.push(format!(
-                "With it, the promises of progress allow {percent} % of their usual time."
-            ));
+        if percent > 100 {
+            text += &format!(" With it, the promises of progress allow {percent} % of their usual time.");
         }
+        text
+    }
+
+    /// Sentences about the cluster's timing.
+    pub(crate) fn timing_notes(&self) -> Vec<String> {
+        let mut notes = vec![self.describe_timing()];
         if self.lines_beyond_timing() > 0 {
             notes.push(
                 "A fault makes the network worse than this timing supports, so no progress is promised while it lasts. \

@@ -15,6 +15,29 @@ use crate::trade::Trade;
 use crate::trade::bills::{Bills, Delivered};
 use crate::trade::corrections::Correction;
 
+/// The counter of the bills that the nodes returned at the end.
+const BILLS_READ: &str = "final bills read";
+
+pub(super) const NO_BILLS: &str = "the trade never got its bills";
+
+impl RunSpec {
+    pub(super) fn lacks_bills(&self, report: &Report) -> bool {
+        self.trade.is_some() && !report.counts.contains_key(BILLS_READ)
+    }
+
+    /// An expected violation ends a run before the bills. A node that may forge the log does so too, even if it never acts.
+    pub(super) fn fails_without_bills(&self, report: &Report) -> bool {
+        let expects_violation = self.expect.iter().any(|expect| expect.broken().is_some());
+        let has_acted = self
+            .corrupt
+            .keys()
+            .any(|node| report.timeline.has_misbehaved(*node));
+        let is_excused = expects_violation || (self.has_log_forger() && !has_acted);
+
+        self.lacks_bills(report) && !is_excused
+    }
+}
+
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct PpaResult {
     pub(crate) id: String,
@@ -45,6 +68,8 @@ impl TradeResult {
     ) -> Option<Self> {
         let trade = case.trade.as_ref()?;
         let (node, bills) = by_node.first_key_value()?;
+        report.count(BILLS_READ, (by_node.len() * bills.len()) as u64);
+
         if let Some((other, differing)) = by_node.iter().find(|(_, others)| *others != bills) {
             let difference = difference(&json!(bills), &json!(differing));
             report.violations.push(Violation {

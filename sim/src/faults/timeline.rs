@@ -111,6 +111,9 @@ pub enum EventKind {
     /// A test write of the tick at this time is confirmed, and none of a later tick was before.
     #[doc(hidden)]
     TickConfirmed(u64),
+    /// A dishonest node falsifies or withholds something for the first time.
+    #[doc(hidden)]
+    Misbehaves,
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.
@@ -254,6 +257,10 @@ impl Timeline {
         }
         life.extend(now.map(|(since, phase)| (since..end_ms, phase)));
         life
+    }
+
+    pub(crate) fn has_misbehaved(&self, node: u64) -> bool {
+        self.of(node).any(|event| event.what == EventKind::Misbehaves)
     }
 
     /// The events of a node.

@@ -5,6 +5,7 @@ pub mod disaster;
 mod dishonest;
 pub(crate) mod final_phase_faults;
 pub(crate) mod ledger_fuzz;
+mod misbehaviour;
 pub mod observer;
 pub(crate) mod product;
 pub mod raft_only;

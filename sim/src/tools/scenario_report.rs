@@ -25,7 +25,7 @@ pub(crate) fn print(
     let file = file.display().to_string();
     let title = &case.title;
     let mut notes = Vec::from_iter(cluster.map(|cluster| cluster.note(false)));
-    notes.extend(case.timing_notes());
+    notes.extend(case.notes(&run.report));
     if as_json {
         outln!(
             "{}",
@@ -49,9 +49,7 @@ pub(crate) fn print(
     } else if !case.about.is_empty() {
         outln!("{}", case.about.trim_end());
     }
-    if !notes.is_empty() {
-        outln!("\n{}", notes.join("\n"));
-    }
+    outln!("\n{}", notes.join("\n"));
     outln!("\n{}", findings::render(&assessment, detail));
     assessment.ok
 }

@@ -122,6 +122,11 @@ impl ShrinkArgs {
             return Err(io::Error::other(format!("the scenario {refusal}")));
         }
         let Some(goal) = Goal::of(&case, &first) else {
+            if case.trade.is_some()
+                && let Some(why) = first.unmet.first()
+            {
+                return Err(io::Error::other(format!("this failure can't be shrunk: {why}")));
+            }
             return Ok(None);
         };
         eprintln!("shrinking to what is needed to {goal}");

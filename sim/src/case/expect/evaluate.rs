@@ -273,7 +273,7 @@ pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64)
 
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
 pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
-    if case.corrupt.values().any(|how| how.what.forges_log()) {
+    if case.has_log_forger() {
         return Verdict::NotChecked("a run with a forged log has no final checks".into());
     }
     let mut damaged = case.plan().damaged();

@@ -77,6 +77,8 @@ struct NetState {
     wake: Vec<Waker>,
     segments: u64,
     bytes: u64,
+    /// How many packets each small MTU has dropped.
+    mtu_drops: BTreeMap<mtu::Limit, u64>,
     /// A port, and a text to look for in the connections to it.
     watched: Option<(u16, &'static str)>,
     /// How many segments were searched for that text, and how many had it.
@@ -198,6 +200,7 @@ impl SimNet {
             wake: Vec::new(),
             segments: 0,
             bytes: 0,
+            mtu_drops: BTreeMap::new(),
             watched: None,
             searched: 0,
             sightings: 0,

@@ -11,6 +11,9 @@ use crate::faults::LineProperty;
 /// A larger write leaves as several packets of this size, so a higher limit loses nothing.
 const FULL_PACKET_BYTES: u64 = 1_500;
 
+/// Identifies a small MTU by the machines behind it, and its size in bytes.
+pub(super) type Limit = (Vec<IpAddr>, u64);
+
 /// A path with a small MTU between two groups of nodes.
 pub(crate) struct Tunnel {
     pub(crate) near: Vec<IpAddr>,
@@ -47,6 +50,16 @@ impl SimNet {
         state.tunnels.iter().any(is_behind)
     }
 
+    /// How many packets were too large for this MTU of a machine, or of the tunnel to these machines.
+    pub(crate) fn mtu_drops(&self, machines: Vec<IpAddr>, mtu_bytes: u64) -> u64 {
+        self.0
+            .lock()
+            .mtu_drops
+            .get(&(machines, mtu_bytes))
+            .copied()
+            .unwrap_or(0)
+    }
+
     /// Replaces all tunnels.
     pub(crate) fn set_tunnels(&self, tunnels: Vec<Tunnel>) {
         self.with(|state| {
@@ -62,6 +75,20 @@ impl NetState {
         limit.filter(|limit| (1..FULL_PACKET_BYTES).contains(limit))
     }
 
+    fn exceeded_limits(&self, ends: [IpAddr; 2], bytes: u64) -> Vec<Limit> {
+        let tunnels = self.tunnels.iter().filter(|tunnel| tunnel.drops(ends, bytes));
+        let mut limits = Vec::from_iter(tunnels.map(|tunnel| (tunnel.near.clone(), tunnel.mtu_bytes)));
+
+        if ends.iter().all(|end| self.lines.nodes.contains(end)) {
+            for end in ends {
+                if let Some(mtu) = self.mtu(end).filter(|mtu| bytes > *mtu) {
+                    limits.push((vec![end], mtu));
+                }
+            }
+        }
+        limits
+    }
+
     /// Returns a packet that has reached its destination, unless it is too large or follows one that is.
     pub(super) fn pass_mtu(&mut self, packet: Packet) -> Option<Packet> {
         let (key, conn) = ((packet.conn, packet.to), self.conns.get(&packet.conn)?);
@@ -71,10 +98,11 @@ impl NetState {
             _ if self.oversized.contains_key(&key) => true,
             PacketKind::Data(bytes) => {
                 let ends = conn.ends.each_ref().map(|end| end.addr.ip());
-                let exceeds = |end: &IpAddr| self.mtu(*end).is_some_and(|mtu| bytes.len() as u64 > mtu);
-                let is_between_nodes = ends.iter().all(|end| self.lines.nodes.contains(end));
-                let drops = |tunnel: &Tunnel| tunnel.drops(ends, bytes.len() as u64);
-                (is_between_nodes && ends.iter().any(exceeds)) || self.tunnels.iter().any(drops)
+                let exceeded = self.exceeded_limits(ends, bytes.len() as u64);
+                for limit in &exceeded {
+                    *self.mtu_drops.entry(limit.clone()).or_default() += 1;
+                }
+                !exceeded.is_empty()
             }
             _ => false,
         };

@@ -2,8 +2,8 @@
 
 use super::World;
 use crate::env::host::Host;
-use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
+use crate::faults::{Fault, LineProperty};
 
 /// A fault that strikes only when a node does something.
 pub(super) struct Armed {
@@ -94,6 +94,12 @@ impl World {
                 .filter(|what| ***what == *super::AMID_CHANGE);
             return Some((crashes.count() as u64, "no change of voters followed"));
         }
+        if let Fault::Line(_, LineProperty::Mtu, bytes @ 1..) | Fault::TunnelMtu(_, bytes) = fault {
+            let nodes = fault.nodes();
+            let drops = self.net.mtu_drops(self.ips(|id| nodes.contains(&id)), *bytes);
+            return Some((drops, "no packet was too large"));
+        }
+
         let disk = self.target(fault)?.disk();
         let stats = disk.fault_stats();
         Some(match fault {

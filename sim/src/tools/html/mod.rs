@@ -71,7 +71,7 @@ pub(crate) fn page_with(
     let axis = additions.map(|additions| &additions.axis[..]);
     add(&overview::draw(case, run, &assessment, axis));
     add(&format!("<p class=\"about\">{}</p>", describe_run(case, report)));
-    for note in case.timing_notes() {
+    for note in case.notes(report) {
         add(&format!("<p>{}</p>", escaped(&note)));
     }
     additions.iter().for_each(|additions| add(&additions.lead));

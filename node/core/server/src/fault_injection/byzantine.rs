@@ -17,6 +17,14 @@ use crate::keys::identity::sign_envelope;
 #[doc(hidden)]
 pub use crate::compat::byzantine_names::*;
 
+/// The log target on which a node says that it has really misbehaved, so that the simulator can report one that never had occasion to.
+#[doc(hidden)]
+pub const MISBEHAVIOUR_TARGET: &str = "misbehaviour";
+
+pub(super) fn log_misbehaviour() {
+    tracing::debug!(target: MISBEHAVIOUR_TARGET, "misbehaving on purpose");
+}
+
 /// How a node misbehaves, and from which log index on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ByzantineConfig {
@@ -162,6 +170,8 @@ pub(crate) fn entry(ledger: &Ledger, entry: &Entry, key: &SigningKey, cluster: C
                 }
                 _ => continue,
             }
+
+            log_misbehaviour();
             let action = envelope.action.clone();
             *envelope = sign_envelope(key, cluster, envelope.nonce, envelope.not_after, action);
         }
@@ -189,6 +199,10 @@ pub(crate) fn seals(applied: &mut Applied) {
         }
         digests.push(sealed.digest);
     }
+
+    if !digests.is_empty() {
+        log_misbehaviour();
+    }
     if let Some(header) = &mut applied.block {
         header.root = merkle::root(&digests);
     }
@@ -198,8 +212,11 @@ pub(crate) fn seals(applied: &mut Applied) {
 pub(crate) fn signed(falsify: Option<ByzantineConfig>, header: Header) -> Vec<Header> {
     let wrong = falsify.filter(|wrong| header.index >= wrong.from);
     match wrong.map(|wrong| wrong.what) {
-        Some(Misbehaviour::Signs) => {}
-        Some(Misbehaviour::Withholds) => return Vec::new(),
+        Some(Misbehaviour::Signs) => log_misbehaviour(),
+        Some(Misbehaviour::Withholds) => {
+            log_misbehaviour();
+            return Vec::new();
+        }
         #[cfg(test)]
         Some(Misbehaviour::Dies) => panic!("on purpose"),
         _ => return vec![header],

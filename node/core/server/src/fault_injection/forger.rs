@@ -10,7 +10,7 @@ use ledger::checkpoint::{Certificate, Context, forgery};
 use ledger::{Action, Body, Entry, Ledger, Signature};
 use raft::{Attachments, BoxFuture, Outgoing};
 
-use super::byzantine::{ByzantineConfig, Misbehaviour};
+use super::byzantine::{ByzantineConfig, Misbehaviour, log_misbehaviour};
 use crate::archive;
 use crate::audit::kept_log::Contents;
 use crate::keys::identity;
@@ -68,6 +68,8 @@ impl raft::Forger for Forger {
             let (_, state) = Contents::split(&body).map_err(io::Error::other)?;
             let mut prefix = &body[..body.len() - state.len()];
             let mut ledger = Ledger::restore(state).map_err(io::Error::other)?;
+            let genuine = [prefix, &ledger.snapshot()].concat();
+
             match self.config.what {
                 _ if ledger.applied() < Some(self.config.from) => return Ok(()),
                 Misbehaviour::ForgedBalance => forgery::balance(&mut ledger),
@@ -89,13 +91,19 @@ impl raft::Forger for Forger {
                     if let Some(signed) =
                         self.sign(&[prefix, &ledger.snapshot()].concat(), outgoing.position)?
                     {
+                        log_misbehaviour();
                         outgoing.body = signed.into();
                     }
                     return Ok(());
                 }
                 _ => return Ok(()),
             }
+
             outgoing.body = [prefix, &ledger.snapshot()].concat().into();
+            // The state may lack the part that is to be forged.
+            if outgoing.body != genuine || !outgoing.contents.is_empty() {
+                log_misbehaviour();
+            }
             Ok(())
         })
     }
@@ -104,6 +112,7 @@ impl raft::Forger for Forger {
         if self.config.what == Misbehaviour::ForgedArchive
             && let Some(byte) = content.get_mut(content.len() / 2)
         {
+            log_misbehaviour();
             *byte ^= 1;
         }
     }
@@ -114,6 +123,8 @@ impl raft::Forger for Forger {
             return None;
         }
         let mut entry = Entry::decode(payload).ok()?;
+        let genuine = entry.clone();
+
         match (what, &mut entry.body) {
             (Misbehaviour::TwoLogs | Misbehaviour::DropsWrites, Body::Envelopes { envelopes }) => {
                 envelopes.retain(|envelope| !matches!(envelope.action, Action::Settle { .. }));
@@ -131,10 +142,18 @@ impl raft::Forger for Forger {
             (Misbehaviour::DropsCheckpoints, Body::Checkpoint {}) => entry.body = Body::Tick {},
             _ => return None,
         }
+
+        if entry != genuine {
+            log_misbehaviour();
+        }
         Some(entry.encode().into())
     }
 
     fn drops_voters(&self, index: u64) -> bool {
-        self.config.what == Misbehaviour::DropsVoters && index >= self.config.from
+        let drops = self.config.what == Misbehaviour::DropsVoters && index >= self.config.from;
+        if drops {
+            log_misbehaviour();
+        }
+        drops
     }
 }

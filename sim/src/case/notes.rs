@@ -1,0 +1,46 @@
+//! What a reader must know about a run in order not to misread its figures.
+
+use super::RunSpec;
+use super::outage::has_fault_before;
+use super::report::Report;
+use crate::faults::timeline::{EventKind, Role};
+
+const FOUNDING: &str = "A fault hit the founding of the cluster, before it had its first leader. To test a running cluster, let the fault begin later.";
+const IMPATIENT_CLIENTS: &str = "The built-in clients give some requests up early and misuse idempotency keys on purpose, so some writes fail even in a healthy cluster.";
+const FORGED_LOG: &str =
+    "A dishonest node was set to forge the log, so the run had no final checks, in which the bills are read.";
+
+impl RunSpec {
+    pub(crate) fn notes(&self, report: &Report) -> Vec<String> {
+        let mut notes = self.timing_notes();
+        if has_disturbed_founding(report) {
+            notes.push(FOUNDING.to_owned());
+        }
+        if self.clients > 0 || self.mix.probes_from_ms.is_some() {
+            notes.push(IMPATIENT_CLIENTS.to_owned());
+        }
+        if self.trade.is_some() && self.has_log_forger() {
+            notes.push(FORGED_LOG.to_owned());
+        }
+        notes
+    }
+}
+
+fn has_disturbed_founding(report: &Report) -> bool {
+    // The time of real processes counts from when they have a leader.
+    if report.is_real() {
+        return false;
+    }
+
+    let events = &report.timeline.events;
+    let first_leader = events.iter().find(|event| {
+        matches!(
+            event.what,
+            EventKind::Role {
+                role: Role::Leads,
+                ..
+            }
+        )
+    });
+    has_fault_before(events, first_leader.map_or(u64::MAX, |event| event.at_ms))
+}
