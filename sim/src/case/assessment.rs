@@ -15,6 +15,7 @@ use super::trade_result::{NO_BILLS, TradeResult};
 use super::verdict::Verdict;
 use crate::program::ProgramReport;
 use crate::support::availability::Availability;
+use crate::support::latency::Latency;
 
 /// A planned fault that had no effect.
 #[derive(Debug, Serialize)]
@@ -35,6 +36,8 @@ pub(crate) struct Assessment<'a> {
     pub(crate) expectations: Vec<(String, Verdict)>,
     pub(crate) agreement: Option<Agreement>,
     pub(crate) availability: Availability,
+    /// `None` without a trade.
+    pub(crate) latency: Option<Latency>,
     pub(crate) missed: Vec<Missed>,
     pub(crate) trade: Option<&'a TradeResult>,
     lacks_bills: bool,
@@ -77,6 +80,7 @@ impl<'a> Assessment<'a> {
             lacks_bills: case.lacks_bills(report),
             drawn_settings: &run.drawn_settings,
             availability: run.availability(),
+            latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
             ok: expectations.iter().all(|(_, verdict)| verdict.is_met()) && !case.fails_without_bills(report),
             guarantees,
@@ -183,6 +187,7 @@ impl<'a> Assessment<'a> {
             .collect();
         object["never_struck"] = json!(self.missed);
         object["availability"] = json!(self.availability);
+        object["latency"] = json!(self.latency);
         object["nodes_agree"] = json!(self.nodes_agree());
         object["agreement"] = json!(self.agreement);
         object["trade"] = json!(self.trade);

@@ -1,4 +1,4 @@
-//! Measures a run's [`Availability`] from its timeline, up to the start of the final checks.
+//! Measures a run's [`Availability`] and [`Latency`] from its timeline, up to the start of the final checks.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,6 +8,8 @@ use super::run_report::RunReport;
 use super::sidelined::{self, Sidelined, Write, overlap};
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::{Availability, Wait, WaitAtNode, Warning, longest};
+use crate::support::latency::Latency;
+use crate::trade::requests::{REPORT, SEAL};
 
 /// After a failed write, clients count as still trying if one of them sends another within this time.
 const RETRY_MS: u64 = 5_000;
@@ -52,6 +54,35 @@ impl RunReport {
                 .min_by_key(|warning| Reverse(warning.count)),
         }
     }
+
+    /// The latencies of a trade's writes and blocks that began before `until_ms`, however late they ended.
+    pub(crate) fn latency(&self, until_ms: u64) -> Latency {
+        let events = &self.report.timeline.events;
+        let distribution = |waits: Vec<Wait>| {
+            let counted = waits
+                .into_iter()
+                .filter(|wait| wait.from_ms < until_ms && !wait.ongoing);
+            counted.map(|wait| wait.ms).collect()
+        };
+
+        Latency {
+            write: distribution(write_waits(events)),
+            certificate: distribution(certificate_waits(events, u64::MAX)),
+        }
+    }
+}
+
+/// For each confirmed report or seal of a trade: the time from its first attempt on.
+fn write_waits(events: &[Event]) -> Vec<Wait> {
+    let mut waits = Vec::new();
+    let mut first_attempts_ms = BTreeMap::new();
+    for (ended_ms, attempt) in sidelined::writes(events) {
+        let from_ms = *first_attempts_ms.entry(attempt.key).or_insert(attempt.asked_ms);
+        if attempt.heard == AttemptResult::Done && [REPORT, SEAL].contains(&attempt.action.as_str()) {
+            waits.push(Wait::between(from_ms, ended_ms, false));
+        }
+    }
+    waits
 }
 
 /// The longest time in which a sidelined node acknowledged none of its own clients' writes.
@@ -140,7 +171,9 @@ fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
             } => {
                 made_ms.insert(index, event.at_ms);
             }
-            EventKind::Certified(index, _) => certified = certified.max(index),
+            EventKind::Certified(index, _) | EventKind::FirstCertified(index) => {
+                certified = certified.max(index)
+            }
             _ => continue,
         }
         let done = made_ms.extract_if(..=certified, |_, _| true);

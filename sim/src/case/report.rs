@@ -34,6 +34,9 @@ pub(crate) const DELIVERED: &str = "PPAs delivered under lasting conditions";
 /// The counter of the seals that at least two nodes computed alike.
 pub(crate) const COMPARED: &str = "seals compared";
 
+/// The counter of the bytes that the nodes exchanged until the faults ended.
+pub(crate) const PEER_BYTES: &str = "peer_bytes";
+
 /// The counter of the nodes that were real processes. A simulated run doesn't have it.
 pub(crate) const REAL_PROCESSES: &str = "real processes";
 

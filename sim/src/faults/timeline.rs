@@ -114,6 +114,9 @@ pub enum EventKind {
     /// A dishonest node falsifies or withholds something for the first time.
     #[doc(hidden)]
     Misbehaves,
+    /// A simulated node is the first to have this block's certificate. Unlike [`EventKind::Certified`], it is not sampled.
+    #[doc(hidden)]
+    FirstCertified(u64),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.

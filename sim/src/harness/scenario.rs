@@ -13,7 +13,7 @@ use checkers::history::services::Services;
 use parking_lot::Mutex;
 use server::base::config::Timing;
 
-use crate::case::report::Report;
+use crate::case::report::{PEER_BYTES, Report};
 use crate::case::run_report::RunReport;
 use crate::case::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
 use crate::case::trade_result::TradeResult;
@@ -116,6 +116,8 @@ struct Run<'a> {
     /// Virtual time after the last fault within which the clients must finish.
     time_limit_ms: u64,
     first_violation_ms: Option<u64>,
+    /// What the nodes had exchanged when the faults ended.
+    peer_bytes: Option<u64>,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
     view: Arc<Mutex<ClusterView>>,
@@ -223,6 +225,7 @@ impl<'a> Run<'a> {
             trade,
             time_limit_ms,
             first_violation_ms: None,
+            peer_bytes: None,
             history,
             services,
             view,
@@ -236,6 +239,10 @@ impl<'a> Run<'a> {
             && self.world.now_ms() < self.world.quiet_from_ms() + self.time_limit_ms
         {
             self.world.step()?;
+            if self.peer_bytes.is_none() && self.world.now_ms() >= self.case.duration_ms {
+                self.peer_bytes = Some(self.world.net().bytes_of_port(PEER_PORT));
+            }
+
             let has_leader = || self.view.lock().leader().is_some();
             let failures = self.programs.step(&self.world, has_leader)?;
             self.view.lock().violations.extend(failures);
@@ -312,6 +319,9 @@ impl<'a> Run<'a> {
         report.add_lasting(self.observer.lasting_periods(), &result.deliveries);
         self.dishonest.add_to(report);
         report.count("rules", self.view.lock().rules());
+        if let Some(bytes) = self.peer_bytes {
+            report.count(PEER_BYTES, bytes);
+        }
         if let lines @ 1.. = self.case.lines_beyond_timing() {
             report.count(BEYOND_TIMING, lines);
         }

@@ -4,6 +4,7 @@ pub(crate) mod availability;
 pub(crate) mod cargo;
 pub mod child;
 pub(crate) mod history_file;
+pub(crate) mod latency;
 pub(crate) mod output;
 pub(crate) mod overwrite;
 pub mod program;

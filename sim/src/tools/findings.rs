@@ -11,6 +11,7 @@ use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
 use crate::case::settings;
 use crate::case::verdict::Verdict;
+use crate::support::latency::Latency;
 
 /// Follows the number of deliveries that were compared.
 pub(crate) const DELIVERIES_COMPARED: &str =
@@ -60,6 +61,7 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
         ),
         ("Agreement", agreement),
         (AVAILABILITY, assessment.availability.lines()),
+        (LATENCY, latency(assessment)),
         (
             "Faults that never struck",
             assessment
@@ -180,6 +182,13 @@ pub(super) fn event(line: &Line) -> String {
 pub(super) const AVAILABILITY: &str = "Availability";
 /// The heading of [`trades`].
 pub(super) const TRADES: &str = "PPAs";
+
+/// The heading of [`latency`].
+pub(super) const LATENCY: &str = "Latency";
+
+pub(super) fn latency(assessment: &Assessment) -> Vec<String> {
+    assessment.latency.iter().flat_map(Latency::lines).collect()
+}
 
 /// The heading of [`drawn_settings`].
 pub(super) const SETTINGS: &str = "Settings that the seed chose";

@@ -7,6 +7,10 @@ use serde_json::{Value, json};
 
 use super::{Change, ChangeKind, Ppa, Subject, Trade};
 
+/// The actions with which the sites report their meter values and seal them.
+pub(crate) const REPORT: &str = "balancing.addSettlements";
+pub(crate) const SEAL: &str = "balancing.sealEpoch";
+
 /// A write.
 #[derive(Debug)]
 pub(crate) struct Request {
@@ -26,7 +30,7 @@ impl Request {
     }
 
     pub(crate) fn seal(epoch: u64) -> Self {
-        Request::new("balancing.sealEpoch", json!({"epoch": epoch}))
+        Request::new(SEAL, json!({"epoch": epoch}))
     }
 }
 
@@ -88,7 +92,7 @@ impl Trade {
 
         let item = |value: &Reported| json!({"meterId": value.meter, "epoch": epoch, "consumption": value.consumption, "label": value.label});
         Some(Request {
-            action: "balancing.addSettlements",
+            action: REPORT,
             body: values.iter().map(item).collect(),
             values,
         })

@@ -76,7 +76,8 @@ struct NetState {
     /// Wakers to call after the lock on this state is released.
     wake: Vec<Waker>,
     segments: u64,
-    bytes: u64,
+    /// The bytes delivered in both directions, by the port that accepted their connection.
+    bytes: BTreeMap<u16, u64>,
     /// How many packets each small MTU has dropped.
     mtu_drops: BTreeMap<mtu::Limit, u64>,
     /// A port, and a text to look for in the connections to it.
@@ -199,7 +200,7 @@ impl SimNet {
             next_packet: 0,
             wake: Vec::new(),
             segments: 0,
-            bytes: 0,
+            bytes: BTreeMap::new(),
             mtu_drops: BTreeMap::new(),
             watched: None,
             searched: 0,
@@ -381,7 +382,12 @@ impl SimNet {
     /// Returns the number of segments delivered so far and their total size in bytes.
     pub fn work(&self) -> (u64, u64) {
         let state = self.0.lock();
-        (state.segments, state.bytes)
+        (state.segments, state.bytes.values().sum())
+    }
+
+    /// Returns the bytes delivered so far on the connections to a port.
+    pub(crate) fn bytes_of_port(&self, port: u16) -> u64 {
+        self.0.lock().bytes.get(&port).copied().unwrap_or(0)
     }
 }
 
@@ -522,7 +528,7 @@ impl NetState {
             }
             PacketKind::Data(bytes) => {
                 self.segments += 1;
-                self.bytes += bytes.len() as u64;
+                *self.bytes.entry(conn.ends[ACCEPTER].addr.port()).or_default() += bytes.len() as u64;
                 if let Some((port, text)) = self.watched
                     && conn.ends[ACCEPTER].addr.port() == port
                 {

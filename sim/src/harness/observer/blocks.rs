@@ -25,12 +25,19 @@ pub(super) struct Blocks {
     newest: BTreeMap<u64, (u64, u64)>,
     /// The nodes that have had a block in common with another.
     compared: BTreeSet<u64>,
+    /// The newest block whose certificate a healthy node has had.
+    certified: u64,
 }
 
 impl Blocks {
     /// Records a node's new blocks in the timeline. If it `is_healthy`, compares them too, and describes the first that differs.
     pub(super) fn look(&mut self, node: u64, boot: u64, ledger: &Ledger, is_healthy: bool) -> Option<String> {
         let head = ledger.head()?;
+        if is_healthy && let Some(index) = ledger.certified().filter(|index| *index > self.certified) {
+            self.certified = index;
+            timeline::note_of(node, EventKind::FirstCertified(index));
+        }
+
         let before = self.newest.insert(node, (boot, head.header.index));
         let from = match before {
             Some(before) if before == (boot, head.header.index) => return None,
@@ -49,6 +56,16 @@ impl Blocks {
                     is_confirmed: false,
                 }
             });
+            // Blocks that are applied together may get their certificates at different times.
+            if new_seals > 0 && index < head.header.index {
+                let event = EventKind::NewestBlock {
+                    index,
+                    digest: digest.to_string(),
+                    new_seals: std::mem::take(&mut new_seals),
+                };
+                timeline::note_of(node, event);
+            }
+
             if known.digest != digest {
                 violation.get_or_insert_with(|| {
                     format!(

@@ -61,7 +61,10 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
 /// What the faults cost the clients.
 pub(super) fn availability(assessment: &Assessment) -> String {
     let lines = assessment.availability.lines();
+    let latency = findings::latency(assessment);
+
     section(findings::AVAILABILITY, "", lines.iter().map(|line| item(line)))
+        + &section(findings::LATENCY, "", latency.iter().map(|line| item(line)))
 }
 
 /// The expectations and guarantees with their evidence, and the nodes that were left out.
