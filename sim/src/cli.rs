@@ -120,7 +120,7 @@ enum Command {
         #[command(flatten)]
         options: commands::ScenarioOptions,
     },
-    /// Runs a community's scenario with several seeds and settings, and compares what the faults cost.
+    /// Runs a scenario with several seeds and settings, and compares a trade's latencies and outages, or what the faults cost a community.
     Sweep {
         #[command(flatten)]
         args: community::sweep::SweepArgs,

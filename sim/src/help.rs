@@ -10,7 +10,7 @@ pub(crate) const GROUPS: [(&str, &[(&str, &str)]); 4] = [
         ("exhaust", "Try every partition of three to five nodes"),
         ("explore", "Run a scenario or random faults with many seeds"),
         ("run", "Run the random faults of one seed"),
-        ("sweep", "Compare what faults cost a community, over seeds and settings"),
+        ("sweep", "Compare latencies, outages or a community's costs over many settings"),
         ("chaos", "Run a scenario or random faults on real processes"),
     ]),
     ("Commands to examine a failure", &[

@@ -42,18 +42,28 @@ pub(super) struct Chart {
 
 /// Draws the charts side by side, each `stretch` times as wide as usual.
 pub(super) fn draw(charts: &[Chart], stretch: f64) -> String {
-    let (width, total) = (WIDTH * stretch, WIDTH * stretch * charts.len() as f64);
+    draw_rows(charts, stretch, charts.len().max(1))
+}
+
+/// Like [`draw`], with a new row after every `columns` charts.
+pub(super) fn draw_rows(charts: &[Chart], stretch: f64, columns: usize) -> String {
+    let width = WIDTH * stretch;
+    let total = width * columns as f64;
     let entries = charts.iter().flat_map(|chart| chart.legend(width));
     let extra_height = entries.map(|(_, y)| y).fold(0.0, f64::max);
-    let height = HEIGHT + extra_height;
+    let row_height = HEIGHT + extra_height;
+    let height = row_height * charts.len().div_ceil(columns) as f64;
+
     let mut out = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{total}\" height=\"{height}\" viewBox=\"0 0 {total} {height}\" \
          font-family=\"sans-serif\" font-size=\"12\" fill=\"#1b1f24\" role=\"img\">\n\
          <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n"
     );
     for (n, chart) in charts.iter().enumerate() {
-        let (x, drawn) = (n as f64 * width, chart.draw(width, extra_height).join("\n"));
-        out.push_str(&format!("<g transform=\"translate({x})\">\n{drawn}\n</g>\n"));
+        let x = (n % columns) as f64 * width;
+        let y = (n / columns) as f64 * row_height;
+        let drawn = chart.draw(width, extra_height).join("\n");
+        out.push_str(&format!("<g transform=\"translate({x} {y})\">\n{drawn}\n</g>\n"));
     }
     out + "</svg>\n"
 }

@@ -28,7 +28,7 @@ impl LineProperty {
         }
     }
 
-    pub(super) fn parse(self, text: &str) -> Option<u64> {
+    pub(crate) fn parse(self, text: &str) -> Option<u64> {
         match self {
             LineProperty::RoundTrip => read_duration(text).ok().filter(|ms| *ms <= 10_000),
             LineProperty::PacketLoss => scaled(text, "%", 4).filter(|share| *share <= 500_000),

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::support::availability::Availability;
+use crate::support::latency::Latency;
 use crate::support::program_report::OutputLine;
 use crate::support::watchdog;
 
@@ -95,6 +96,11 @@ pub(crate) struct CaseOutcome {
     pub(crate) lasting: Vec<Period>,
     #[serde(default)]
     pub(crate) availability: Availability,
+    pub(crate) latency: Option<Latency>,
+    #[serde(default)]
+    pub(crate) never_struck: Vec<serde::de::IgnoredAny>,
+    #[serde(default)]
+    pub(crate) notes: Vec<String>,
     pub(crate) nodes_agree: Option<bool>,
     pub(crate) agreement: Option<Compared>,
 }

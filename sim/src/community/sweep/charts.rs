@@ -1,6 +1,6 @@
-//! Draws a sweep's means and confidence intervals against the last setting that it varies.
+//! Draws a sweep's figures against the last setting that it varies.
 
-use super::grid::{Axis, Coordinate};
+use super::grid::{Axis, Coordinate, Point, quantities};
 use super::results::Sample;
 use crate::community::figure::{self, Chart, Line};
 
@@ -56,10 +56,7 @@ fn legend(coordinate: &Coordinate) -> String {
 
 /// Returns each value's position and label. They are evenly spaced unless all are numbers.
 fn ticks(values: &[&Coordinate]) -> Vec<(f64, String)> {
-    let numbers: Option<Vec<f64>> = values
-        .iter()
-        .map(|coordinate| coordinate.value.parse::<f64>().ok().filter(|x| x.is_finite()))
-        .collect();
+    let numbers = quantities(values).map(|(numbers, _)| numbers);
     let positions = numbers.unwrap_or_else(|| (0..values.len()).map(|n| n as f64).collect());
     let labels = values.iter().map(|coordinate| match coordinate.axis {
         Axis::Parameter => coordinate.value.clone(),
@@ -73,49 +70,94 @@ fn ascending<T>(mut points: Vec<(f64, T)>) -> Vec<(f64, T)> {
     points
 }
 
-pub(super) fn draw(samples: &[Sample]) -> String {
-    let points = Vec::from_iter(samples.iter().map(|sample| sample.point.coordinates()));
-    let first = &points[0];
-    let varies = |n: usize| points.iter().any(|point| point[n] != first[n]);
-    // Variants and numbers of nodes come before the grace period, so they always get lines of their own.
-    let x = (0..first.len())
-        .rfind(|n| varies(*n) || first[*n].axis == Axis::Grace)
-        .unwrap_or(0);
-    let first_line = points.iter().take_while(|point| point[..x] == first[..x]);
-    let ticks = ticks(&Vec::from_iter(first_line.map(|point| &point[x])));
-    let mut named = Vec::from_iter((0..x).filter(|n| varies(*n)));
-    if named.is_empty() {
-        named.extend(first.iter().position(|coordinate| coordinate.axis == Axis::Nodes));
-    }
-    let x_title = match first[x].axis {
-        Axis::Gate => "gate before delivery",
-        Axis::FaultLength => "length of the fault",
-        Axis::Parameter => first[x].argument.split('=').next().unwrap_or_default(),
-        _ => "grace period",
-    };
-    let chart = |(title, column, unit): Figure| {
-        let line = |samples: &[Sample]| {
-            let coordinates = samples[0].point.coordinates();
-            let points = samples.iter().zip(&ticks).filter_map(|(sample, (position, _))| {
-                let estimate = sample.estimate(column)?;
-                let (mean, margin) = (estimate.mean / unit, estimate.margin.unwrap_or(0.0) / unit);
-                Some((*position, [mean - margin, mean, mean + margin]))
-            });
-            Line {
-                name: Vec::from_iter(named.iter().map(|n| legend(&coordinates[*n]))).join(", "),
-                points: ascending(points.collect()),
-            }
+/// Which setting is on the horizontal axis, and which get lines of their own.
+pub(super) struct Layout {
+    axis: Axis,
+    x_title: String,
+    ticks: Vec<(f64, String)>,
+    line_names: Vec<String>,
+}
+
+impl Layout {
+    pub(super) fn of<'a>(points: impl Iterator<Item = &'a Point>) -> Self {
+        let points = Vec::from_iter(points.map(Point::coordinates));
+        let first = &points[0];
+        let varies = |n: usize| points.iter().any(|point| point[n] != first[n]);
+
+        // Variants and numbers of nodes come before the grace period, so a community's always get lines of their own.
+        let x = (0..first.len())
+            .rfind(|n| varies(*n) || first[*n].axis == Axis::Grace)
+            .unwrap_or(0);
+        let first_line = points.iter().take_while(|point| point[..x] == first[..x]);
+        let ticks = ticks(&Vec::from_iter(first_line.map(|point| &point[x])));
+        let x_title = match first[x].axis {
+            Axis::Gate => "gate before delivery",
+            Axis::FaultLength => "length of the fault",
+            Axis::Parameter => first[x].argument.split('=').next().unwrap_or_default(),
+            Axis::Grace => "grace period",
+            axis => axis.option(),
         };
+
+        let mut named = Vec::from_iter((0..x).filter(|n| varies(*n)));
+        if named.is_empty() {
+            named.extend((0..x).find(|n| first[*n].axis == Axis::Nodes));
+        }
+        let line_names = points.chunks(ticks.len()).map(|line| {
+            if named.is_empty() {
+                return "all runs".to_owned();
+            }
+            Vec::from_iter(named.iter().map(|n| legend(&line[0][*n]))).join(", ")
+        });
+
+        Layout {
+            axis: first[x].axis,
+            x_title: x_title.to_owned(),
+            line_names: line_names.collect(),
+            ticks,
+        }
+    }
+
+    /// Makes a chart of each point's value, which stands between the two ends of its error bar.
+    pub(super) fn chart(&self, title: String, values: &[Option<[f64; 3]>]) -> Chart {
+        let lines = values
+            .chunks(self.ticks.len())
+            .zip(&self.line_names)
+            .map(|(values, name)| {
+                let points = values
+                    .iter()
+                    .zip(&self.ticks)
+                    .filter_map(|(value, (position, _))| Some((*position, (*value)?)));
+                Line {
+                    name: name.clone(),
+                    points: ascending(points.collect()),
+                }
+            });
+
         Chart {
             title,
-            x_title: x_title.to_owned(),
-            x_labels: ascending(ticks.clone()),
-            lines: samples.chunks(ticks.len()).map(line).collect(),
+            x_title: self.x_title.clone(),
+            x_labels: ascending(self.ticks.clone()),
+            lines: lines.collect(),
             faults: Vec::new(),
         }
+    }
+}
+
+/// Draws a community's means with their confidence intervals.
+pub(super) fn draw(samples: &[Sample]) -> String {
+    let layout = Layout::of(samples.iter().map(|sample| sample.point));
+    let chart = |(title, column, unit): Figure| {
+        let values = samples.iter().map(|sample| {
+            let estimate = sample.estimate(column)?;
+            let mean = estimate.mean / unit;
+            let margin = estimate.margin.unwrap_or(0.0) / unit;
+            Some([mean - margin, mean, mean + margin])
+        });
+        layout.chart(title, &Vec::from_iter(values))
     };
+
     figure::draw(
-        &Vec::from_iter(figures(samples, first[x].axis).into_iter().map(chart)),
+        &Vec::from_iter(figures(samples, layout.axis).into_iter().map(chart)),
         1.0,
     )
 }

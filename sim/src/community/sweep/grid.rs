@@ -12,11 +12,13 @@ use crate::community::clock::grace;
 use crate::community::market::read_gate;
 use crate::community::read::Overrides;
 use crate::community::settings::{Settings, read_day, read_fault_length};
+use crate::faults::LineProperty;
+use crate::faults::duration::read_duration;
 
 /// More arguments of `sim sweep`. A new field in the public `SweepArgs` would break struct literals.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Grid {
-    /// The days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which includes both, or as a list. By default
+    /// With a community: the days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which includes both, or as a list. By default
     /// the file's.
     #[arg(long, alias = "days", value_name = "DATES", value_delimiter = ',', value_parser = read_days)]
     day: Vec<RangeInclusive<Date>>,
@@ -26,10 +28,10 @@ pub(crate) struct Grid {
     /// A variant of the community; repeat it to compare several. By default the file's.
     #[arg(long, value_name = "NAME")]
     variant: Vec<String>,
-    /// The lengths to give every fault that has one, as in `0m,30m,2h`. By default the file's.
+    /// With a community: the lengths to give every fault that has one, as in `0m,30m,2h`. By default the file's.
     #[arg(long, value_name = "LENGTHS", value_delimiter = ',', value_parser = read_fault_length)]
     fault_length: Vec<u64>,
-    /// The values of one of the file's `parameters`, as in `margin=0,0.02`. Repeat it for other parameters.
+    /// The values of one of the file's `parameters`, as in `line=0ms,50ms`. Repeat it for other parameters.
     #[arg(long, value_name = "NAME=VALUES", value_parser = read_values)]
     parameter: Vec<(String, Vec<String>)>,
 }
@@ -96,6 +98,14 @@ impl Grid {
         }
     }
 
+    /// Whether it varies something that only a community has.
+    pub(super) fn needs_community(&self) -> bool {
+        !(self.day.is_empty()
+            && self.gate.is_empty()
+            && self.variant.is_empty()
+            && self.fault_length.is_empty())
+    }
+
     /// Returns an upper bound of the number of combinations, without building them.
     pub(super) fn size(&self, nodes: &[u64], graces: &[u64]) -> u64 {
         let sizes = [
@@ -147,7 +157,8 @@ pub(super) struct Repetition {
 /// A combination of settings, which runs once for each repetition.
 pub(super) struct Point {
     pub(super) nodes: u64,
-    pub(super) grace_epochs: u64,
+    /// `None` without a community.
+    pub(super) grace_epochs: Option<u64>,
     /// It has a gate exactly if the cluster clears the market.
     pub(super) settings: Settings,
     /// Whether each seed also replaces that of the study's random bids.
@@ -191,6 +202,28 @@ pub(super) struct Coordinate {
     pub(super) value: String,
 }
 
+/// Converts a setting's values to numbers, if all are of one kind. Also returns their unit, which is empty for plain numbers.
+pub(super) fn quantities(values: &[&Coordinate]) -> Option<(Vec<f64>, &'static str)> {
+    let read = |unit: &'static str, number: fn(&str) -> Option<f64>| {
+        let numbers: Option<Vec<f64>> = values
+            .iter()
+            .map(|coordinate| number(&coordinate.value))
+            .collect();
+        Some((numbers?, unit))
+    };
+    // The rate 0 stands for `unlimited`.
+    let rate = |text: &str| Some(LineProperty::Bandwidth.parse(text).filter(|rate| *rate > 0)? as f64 / 1e3);
+
+    read("", |text| text.parse::<f64>().ok().filter(|x| x.is_finite()))
+        .or_else(|| read("ms", |text| Some(read_duration(text).ok()? as f64)))
+        .or_else(|| {
+            read("percent", |text| {
+                Some(LineProperty::PacketLoss.parse(text)? as f64 / 1e4)
+            })
+        })
+        .or_else(|| read("kbit_s", rate))
+}
+
 impl Point {
     /// All points of a sweep have the same axes.
     pub(super) fn coordinates(&self) -> Vec<Coordinate> {
@@ -212,12 +245,14 @@ impl Point {
             "nodes",
             self.nodes.to_string(),
         );
-        add(
-            Axis::Grace,
-            grace(self.grace_epochs),
-            "grace_minutes",
-            (self.grace_epochs * 15).to_string(),
-        );
+        if let Some(epochs) = self.grace_epochs {
+            add(
+                Axis::Grace,
+                grace(epochs),
+                "grace_minutes",
+                (epochs * 15).to_string(),
+            );
+        }
         if let Some(gate) = settings.gate {
             add(Axis::Gate, format!("{gate}m"), "gate_minutes", gate.to_string());
         }
