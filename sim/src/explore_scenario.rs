@@ -207,6 +207,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
     };
     let mut note = String::new();
     if !community::is_scenario(&source.file) {
+        note.extend(case.timing_notes().into_iter().map(|note| note + "\n"));
         note.extend(case.rules_note().map(|note| note + "\n"));
         if case.settings == NodeSettings::Drawn {
             note += &format!(

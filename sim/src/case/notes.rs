@@ -16,7 +16,7 @@ impl RunSpec {
         if has_disturbed_founding(report) {
             notes.push(FOUNDING.to_owned());
         }
-        if self.clients > 0 || self.mix.probes_from_ms.is_some() {
+        if !self.parties && (self.clients > 0 || self.mix.probes_from_ms.is_some()) {
             notes.push(IMPATIENT_CLIENTS.to_owned());
         }
         if self.trade.is_some() && self.has_log_forger() {

@@ -29,6 +29,23 @@ fn a_trade_has_the_newest_rules_and_default_settings_unless_it_says_otherwise() 
 }
 
 #[test]
+fn test_writes_follow_the_expectation_unless_the_key_is_given_and_outlast_shrinking() {
+    let without_limit = EXAMPLE.replace("writes resume within", "node 2 answers within");
+    for (key, text, expected) in [
+        ("", EXAMPLE, true),
+        ("test_writes = false", EXAMPLE, false),
+        ("", &without_limit, false),
+        ("test_writes = true", &without_limit, true),
+    ] {
+        let mut case = RunSpec::parse("s.toml", &format!("{key}\n{text}")).unwrap();
+        case.expect.clear();
+
+        let shrunk = RunSpec::parse("s.toml", &case.to_toml()).unwrap();
+        assert_eq!(shrunk.trade.unwrap().has_test_writes(), expected, "{key}");
+    }
+}
+
+#[test]
 fn a_mistake_gets_its_line_and_a_suggestion() {
     let reordering = r#"from_epoch = 7, order = ["bake", "wash"]"#;
     for (right, wrong, line, suggestion) in [

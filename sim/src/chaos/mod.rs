@@ -44,6 +44,7 @@ use checkers::history::services::Services;
 use clap::Args;
 use local_cluster::Proxy;
 use parking_lot::Mutex;
+use rustix::process::{Resource, getrlimit, setrlimit};
 use server::base::config::{Cluster, Timing};
 use server::keys::identity;
 use server::outln;
@@ -154,6 +155,11 @@ fn invalid(what: String) -> io::Error {
 /// # Errors
 /// The cluster can't be set up on this machine, or the run was interrupted.
 pub fn main(options: &Options) -> io::Result<bool> {
+    // Without a majority, a hundred test writes can wait at each node. Most runs need far fewer descriptors, so a refusal is ignored.
+    let mut descriptors = getrlimit(Resource::Nofile);
+    descriptors.current = descriptors.maximum;
+    let _ = setrlimit(Resource::Nofile, descriptors);
+
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

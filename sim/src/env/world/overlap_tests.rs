@@ -253,12 +253,12 @@ impl Stage {
         assert_eq!(left, Effects::default(), "after {faults:?}");
         world.story.clear();
         let mut recorded = timeline::end();
-        // Without processes, nothing ever runs into these two.
+        // Without processes, nothing ever runs into these.
         recorded.events.retain(|event| {
             !matches!(
                 &event.what,
                 EventKind::Missed {
-                    fault: Fault::HangDisk(_) | Fault::FullDisk(..),
+                    fault: Fault::HangDisk(_) | Fault::FullDisk(..) | Fault::TunnelMtu(..) | Fault::Line(..),
                     ..
                 }
             )

@@ -71,10 +71,16 @@ pub(crate) fn page_with(
     let axis = additions.map(|additions| &additions.axis[..]);
     add(&overview::draw(case, run, &assessment, axis));
     add(&format!("<p class=\"about\">{}</p>", describe_run(case, report)));
-    for note in case.notes(report) {
-        add(&format!("<p>{}</p>", escaped(&note)));
+
+    // A community has other clients and timeouts than those that the notes describe.
+    if let Some(additions) = additions {
+        add(&additions.lead);
+    } else {
+        for note in case.notes(report) {
+            add(&format!("<p>{}</p>", escaped(&note)));
+        }
     }
-    additions.iter().for_each(|additions| add(&additions.lead));
+
     add(&findings::problems(&assessment));
     let faults = assessment
         .agreement
