@@ -5,6 +5,11 @@ use std::process::Command;
 
 use serde_json::Value;
 
+/// The start of a scenario with a trade of one epoch, whose meters are at node 1.
+pub(crate) const SMALL_TRADE: &str = "title = 't'\nnodes = 3
+    meter = [{ name = 'pv', node = 1, wh = [-900] }, { name = 'ann', node = 1, wh = 500 }]
+    ppa = [{ id = 'sun', seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }]\n";
+
 pub(crate) struct Folder(tempfile::TempDir);
 
 impl Folder {

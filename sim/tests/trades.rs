@@ -108,7 +108,12 @@ fn gate_exhaust_keeps_the_trade_and_its_expectations() {
     );
     assert_contains(
         &folder.read("failed-topologies/3-voters-cut12-cut13.toml"),
-        &["settings = \"default\"", "trade_from = \"3s\"", "at = \"7900ms\""],
+        &[
+            "settings = \"default\"",
+            "trade_from = \"3s\"",
+            "test_writes = true",
+            "at = \"7900ms\"",
+        ],
     );
 }
 

@@ -1,0 +1,143 @@
+//! A trade's latencies obey their laws, and a sweep has the figures of its single runs.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::folder::{Folder, SMALL_TRADE, assert_contains};
+
+fn table(folder: &Folder, name: &str) -> Vec<BTreeMap<String, String>> {
+    let mut reader = csv::Reader::from_path(folder.path(name)).expect(name);
+    reader.deserialize().map(Result::unwrap).collect()
+}
+
+fn number(value: &Value) -> u64 {
+    value.as_u64().unwrap_or_else(|| panic!("{value} is no number"))
+}
+
+fn check_long_lines(round_trip_ms: u64, seed: u64) {
+    let folder = Folder::with(&[]);
+    let result = folder.json(
+        &format!("scenario long-lines --seed {seed} --parameter line={round_trip_ms}ms --history history"),
+        0,
+    );
+
+    let mut expected_ms = Vec::new();
+    for line in folder.read("history").lines() {
+        let write: Value = serde_json::from_str(line).expect(line);
+        let sent_ms = number(&write["sent_ms"]);
+        let ended_ms = number(&write["ended_ms"]);
+        if write["client"].as_str().expect(line).starts_with("site") && sent_ms < 13_000 {
+            assert!(
+                ended_ms >= 13_000 || ended_ms - sent_ms >= round_trip_ms,
+                "{write}"
+            );
+            expected_ms.push(ended_ms - sent_ms);
+        }
+    }
+    expected_ms.sort_unstable();
+
+    let latency = &result["latency"];
+    assert_eq!(latency["write"]["samples_ms"], Value::from(expected_ms));
+    for kind in ["write", "certificate"] {
+        let median_ms = number(&latency[kind]["median_ms"]);
+        assert!(
+            (round_trip_ms..=2 * round_trip_ms + 15).contains(&median_ms),
+            "{latency}"
+        );
+    }
+}
+
+#[test]
+fn writes_and_certificates_take_one_to_two_round_trips() {
+    check_long_lines(100, 0);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_latencies_keep_their_bounds_over_lines_of_up_to_200_ms() {
+    for round_trip_ms in [0, 50, 200] {
+        for seed in 1..4 {
+            check_long_lines(round_trip_ms, seed);
+        }
+    }
+}
+
+const CRASH: &str = "duration = '2s'\ntest_writes = true\nexpect = ['bill of ann is 9']
+    parameters = { crash = '1s', timeout = 350 }
+    timing = { election_max_ms = '{timeout}' }
+    fault = [{ at = '{crash}', do = 'kill', node = 1, for = '300ms' }]";
+
+#[test]
+fn a_point_with_one_seed_equals_its_scenario_and_unmet_expectations_are_counted() {
+    let folder = Folder::with(&[("s.toml", &format!("{SMALL_TRADE}{CRASH}"))]);
+    let options = "s.toml --nodes 1 --parameter timeout=400 --parameter crash=";
+    for jobs in [1, 2] {
+        let text = folder.run(&format!("sweep {options}1450ms,1s --jobs {jobs} --out {jobs}"), 0);
+        assert_contains(&text, &["not met in 2 runs", "election_max_ms = 400"]);
+    }
+    assert_eq!(folder.read("1/sweep.csv"), folder.read("2/sweep.csv"));
+    assert_contains(
+        &folder.read("1/sweep.svg"),
+        &[">crash<", ">1450ms<", "Outage, ms"],
+    );
+
+    let single = folder.json(&format!("scenario {options}1450ms"), 1);
+    let point = &table(&folder, "2/summary.csv")[0];
+    for (column, expected) in [
+        ("parameter_crash_ms", &Value::from(1_450)),
+        ("passed", &Value::from(0)),
+        ("writes", &single["latency"]["write"]["count"]),
+        ("write_median_ms", &single["latency"]["write"]["median_ms"]),
+        ("write_p95_ms", &single["latency"]["write"]["p95_ms"]),
+        ("outage_mean_ms", &single["availability"]["longest_outage"]["ms"]),
+        ("elections_mean", &single["availability"]["elections"]),
+        // The clients' traffic doesn't count.
+        ("peer_bytes_mean", &Value::from(0)),
+    ] {
+        assert_eq!(point[column].parse(), Ok(number(expected) as f64), "{column}");
+    }
+
+    // The seal at 1.5 s is retried until the node is back.
+    assert!(number(&single["latency"]["write"]["p95_ms"]) >= 250);
+}
+
+#[test]
+fn a_violation_fails_the_sweep_and_removes_earlier_results() {
+    let keys = "duration = '2s'\nlying_disks = true\nfault = [{ at = '1700ms', do = 'power-cut', node = 1, loses = 'everything' }]";
+    let folder = Folder::with(&[
+        ("s.toml", &format!("{SMALL_TRADE}{keys}")),
+        ("s-sweep/summary.csv", "old"),
+    ]);
+
+    assert_contains(
+        &folder.run("sweep s.toml --nodes 1", 1),
+        &["FAILED: ", " replay s.toml "],
+    );
+    assert!(!folder.path("s-sweep/summary.csv").exists());
+}
+
+#[test]
+fn mistakes_are_refused_before_the_first_run() {
+    let folder = Folder::with(&[
+        ("s.toml", &format!("{SMALL_TRADE}{CRASH}")),
+        ("busy.toml", "title = 't'\ntest_writes = true"),
+    ]);
+    for (args, message) in [
+        ("sweep s.toml --parameter crash=1s,9s", "after the end"),
+        ("sweep s.toml --parameter timeout=400,20000", "at most 10000"),
+        ("sweep s.toml --grace 15m", "has no [community]"),
+        ("sweep long-lines --nodes 2,3", "expected one from 1 to 2"),
+        ("sweep isolated-leader", "has no trade"),
+        ("scenario busy.toml", "busy.toml:2: `test_writes` needs a trade"),
+        ("chaos s.toml --nodes 5 --parameter line=1", "unknown parameter"),
+        (
+            "explore s.toml --seeds 0..1 --parameter line=1",
+            "unknown parameter",
+        ),
+        ("exhaust s.toml --parameter line=1", "unknown parameter"),
+    ] {
+        assert_contains(&folder.run(args, 2), &[message]);
+    }
+    assert!(!folder.path("s-sweep").exists());
+}
