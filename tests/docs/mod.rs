@@ -32,7 +32,11 @@ use serde_json::{Value, json};
 use shell::Shell;
 
 /// The pages whose examples run the simulator.
-const SIMULATOR_PAGES: [&str; 2] = ["docs/simulator.md", "docs/guides/outages.md"];
+const SIMULATOR_PAGES: [&str; 3] = [
+    "docs/simulator.md",
+    "docs/guides/latency.md",
+    "docs/guides/outages.md",
+];
 
 /// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
 const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
@@ -49,7 +53,13 @@ const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 fn external_every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
     let shell = Shell::new(&cluster);
-    for name in ["concepts", "reference/api", "guides/operating", "guides/outages"] {
+    for name in [
+        "concepts",
+        "reference/api",
+        "guides/operating",
+        "guides/latency",
+        "guides/outages",
+    ] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
     }
     archive(&cluster);
