@@ -11,7 +11,6 @@ mod forger;
 mod frozen;
 pub(crate) mod guarantees;
 mod notes;
-mod outage;
 pub(crate) mod parameters;
 mod read;
 pub(crate) mod related;
@@ -20,7 +19,6 @@ pub mod report;
 mod roles;
 pub(crate) mod run_report;
 pub(crate) mod settings;
-mod sidelined;
 pub(crate) mod timing;
 pub(crate) mod trade_result;
 #[cfg(test)]

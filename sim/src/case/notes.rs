@@ -1,7 +1,7 @@
 //! What a reader must know about a run in order not to misread its figures.
 
 use super::RunSpec;
-use super::outage::has_fault_before;
+use super::availability::outage::has_fault_before;
 use super::report::Report;
 use crate::faults::timeline::{EventKind, Role};
 

@@ -4,9 +4,9 @@ use checkers::coverage;
 use checkers::wording::{counted, list};
 
 use crate::case::RunSpec;
-use crate::case::outage::{has_test_writes, steps_that_struck, tick_waits};
+use crate::case::availability::outage::{has_test_writes, steps_that_struck, tick_waits};
+use crate::case::availability::sidelined::{self, Sidelined};
 use crate::case::report::Report;
-use crate::case::sidelined::{self, Sidelined};
 use crate::case::verdict::Verdict;
 use crate::faults::duration::duration;
 use crate::faults::timeline::{AttemptResult, Event};

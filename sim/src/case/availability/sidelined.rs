@@ -7,17 +7,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::roles::Roles;
+use crate::case::roles::Roles;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Topology};
 
 /// A write that had waited for less than this when its node was sidelined was merely under way.
 const UNDER_WAY_MS: u64 = 1_000;
 
 /// A write, with the time at which its client stopped waiting.
-pub(super) type Write = (u64, Attempt);
+pub(in crate::case) type Write = (u64, Attempt);
 
 /// All writes of the clients, in the order in which they ended.
-pub(super) fn writes(events: &[Event]) -> Vec<Write> {
+pub(in crate::case) fn writes(events: &[Event]) -> Vec<Write> {
     let writes = events.iter().filter_map(|event| match &event.what {
         EventKind::Attempt(attempt) if attempt.is_write() => Some((event.at_ms, attempt.clone())),
         _ => None,
@@ -27,13 +27,13 @@ pub(super) fn writes(events: &[Event]) -> Vec<Write> {
 
 /// When each node was sidelined, and when there was no majority at all.
 #[derive(Default)]
-pub(super) struct Sidelined {
-    pub(super) periods: BTreeMap<u64, Vec<Range<u64>>>,
+pub(in crate::case) struct Sidelined {
+    pub(in crate::case) periods: BTreeMap<u64, Vec<Range<u64>>>,
     without_majority: Vec<Range<u64>>,
 }
 
 impl Sidelined {
-    pub(super) fn of(events: &[Event]) -> Self {
+    pub(in crate::case) fn of(events: &[Event]) -> Self {
         let changes = changes(events);
         let ends_ms = changes.iter().skip(1).map(|(at_ms, _)| *at_ms).chain([u64::MAX]);
 
@@ -51,7 +51,7 @@ impl Sidelined {
     }
 
     /// The parts of the writes in which they waited for the cluster, in the order in which they ended.
-    pub(super) fn leave_out(&self, writes: &[Write]) -> Vec<Write> {
+    pub(in crate::case) fn leave_out(&self, writes: &[Write]) -> Vec<Write> {
         let mut parts = Vec::from_iter(writes.iter().flat_map(|write| self.parts(write)));
         parts.sort_by_key(|(ended_ms, _)| *ended_ms);
         parts
@@ -89,7 +89,7 @@ impl Sidelined {
     }
 }
 
-pub(super) fn overlap(a: &Range<u64>, b: &Range<u64>) -> bool {
+pub(in crate::case) fn overlap(a: &Range<u64>, b: &Range<u64>) -> bool {
     a.start.max(b.start) < a.end.min(b.end)
 }
 

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use crate::faults::timeline::{Event, EventKind};
 use crate::support::availability::Wait;
 
-pub(super) fn has_test_writes(events: &[Event]) -> bool {
+pub(in crate::case) fn has_test_writes(events: &[Event]) -> bool {
     events
         .iter()
         .any(|event| matches!(event.what, EventKind::TickSent(_)))
 }
 
 /// The wait of each tick, in their order, as far as it was known at `end_ms`.
-pub(super) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
+pub(in crate::case) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
     let mut waits = Vec::new();
     let mut waiting = BTreeSet::new();
     let mut is_starting = true;
@@ -44,14 +44,14 @@ pub(super) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
     waits
 }
 
-pub(super) fn has_fault_before(events: &[Event], until_ms: u64) -> bool {
+pub(in crate::case) fn has_fault_before(events: &[Event], until_ms: u64) -> bool {
     steps_that_struck(events, until_ms)
         .iter()
         .any(|(.., is_fault)| *is_fault)
 }
 
 /// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and whether it begins a fault.
-pub(super) fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
+pub(in crate::case) fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
     let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
         EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
         _ => None,

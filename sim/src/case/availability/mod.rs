@@ -1,11 +1,13 @@
 //! Measures a run's [`Availability`] and [`Latency`] from its timeline, up to the start of the final checks.
 
+pub(super) mod outage;
+pub(super) mod sidelined;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::outage;
+use self::sidelined::{Sidelined, Write, overlap};
 use super::run_report::RunReport;
-use super::sidelined::{self, Sidelined, Write, overlap};
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::{Availability, Wait, WaitAtNode, Warning, longest};
 use crate::support::latency::Latency;
