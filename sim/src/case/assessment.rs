@@ -11,10 +11,11 @@ use super::related;
 use super::report::Report;
 use super::run_report::RunReport;
 use super::settings::DrawnSetting;
-use super::trade_result::TradeResult;
+use super::trade_result::{NO_BILLS, TradeResult};
 use super::verdict::Verdict;
 use crate::program::ProgramReport;
 use crate::support::availability::Availability;
+use crate::support::latency::Latency;
 
 /// A planned fault that had no effect.
 #[derive(Debug, Serialize)]
@@ -35,8 +36,11 @@ pub(crate) struct Assessment<'a> {
     pub(crate) expectations: Vec<(String, Verdict)>,
     pub(crate) agreement: Option<Agreement>,
     pub(crate) availability: Availability,
+    /// `None` without a trade.
+    pub(crate) latency: Option<Latency>,
     pub(crate) missed: Vec<Missed>,
     pub(crate) trade: Option<&'a TradeResult>,
+    lacks_bills: bool,
     pub(crate) drawn_settings: &'a [DrawnSetting],
     /// Whether the run passed.
     pub(crate) ok: bool,
@@ -57,15 +61,28 @@ impl<'a> Assessment<'a> {
             nodes: fault.nodes(),
             why,
         }));
+        let idle = case
+            .corrupt
+            .keys()
+            .filter(|node| !report.timeline.has_misbehaved(**node));
+        missed.extend(idle.map(|node| Missed {
+            at_ms: 0,
+            fault: "corrupt",
+            nodes: vec![*node],
+            why: "the dishonest node never had anything to falsify or withhold",
+        }));
         missed.sort_by_key(|missed| missed.at_ms);
+
         Assessment {
             report,
             programs: &run.programs,
             trade: run.trade.as_ref(),
+            lacks_bills: case.lacks_bills(report),
             drawn_settings: &run.drawn_settings,
             availability: run.availability(),
+            latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
-            ok: expectations.iter().all(|(_, verdict)| verdict.is_met()),
+            ok: expectations.iter().all(|(_, verdict)| verdict.is_met()) && !case.fails_without_bills(report),
             guarantees,
             expectations,
             missed,
@@ -114,6 +131,10 @@ impl<'a> Assessment<'a> {
             };
             parts.push(format!("{} violated{as_expected}", list(violated)));
         }
+        if self.lacks_bills {
+            parts.push(NO_BILLS.to_owned());
+        }
+
         parts.extend(tally(self.expectations[1..].iter().map(|(_, verdict)| verdict)));
         if all_hold {
             parts.push("no guarantee violated".to_owned());
@@ -166,6 +187,7 @@ impl<'a> Assessment<'a> {
             .collect();
         object["never_struck"] = json!(self.missed);
         object["availability"] = json!(self.availability);
+        object["latency"] = json!(self.latency);
         object["nodes_agree"] = json!(self.nodes_agree());
         object["agreement"] = json!(self.agreement);
         object["trade"] = json!(self.trade);

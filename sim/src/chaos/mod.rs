@@ -44,11 +44,13 @@ use checkers::history::services::Services;
 use clap::Args;
 use local_cluster::Proxy;
 use parking_lot::Mutex;
+use rustix::process::{Resource, getrlimit, setrlimit};
 use server::base::config::{Cluster, Timing};
 use server::keys::identity;
 use server::outln;
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::case::parameters::read_parameter;
 use crate::env::clock::Time;
 use crate::support::{history_file, overwrite, trace};
 use crate::workload;
@@ -72,7 +74,7 @@ const FINAL_CHECKS_TIMEOUT: Duration = Duration::from_secs(60);
 const FULL_READ_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The options that a scenario replaces.
-const RANDOM_ONLY: [&str; 4] = ["nodes", "minutes", "clients", "faults"];
+const RANDOM_ONLY: [&str; 3] = ["minutes", "clients", "faults"];
 
 /// Injects faults into real node processes, with the simulator's clients and checkers.
 ///
@@ -87,9 +89,12 @@ pub struct Options {
     /// The default is --nodes nodes, with a snapshot interval chosen by the seed. A scenario takes only its timing from the file.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// How many nodes, without a cluster file.
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=9), conflicts_with = "cluster")]
-    nodes: u64,
+    /// How many nodes, without a cluster file; by default the scenario's, or else 5.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9), conflicts_with = "cluster")]
+    nodes: Option<u64>,
+    /// Replaces a value in the scenario's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file", conflicts_with_all = RANDOM_ONLY)]
+    parameters: Vec<(String, String)>,
     /// Minutes until the last fault ends; fractions such as 0.25 are allowed.
     #[arg(long, value_name = "M", default_value_t = 1.0)]
     minutes: f64,
@@ -150,6 +155,11 @@ fn invalid(what: String) -> io::Error {
 /// # Errors
 /// The cluster can't be set up on this machine, or the run was interrupted.
 pub fn main(options: &Options) -> io::Result<bool> {
+    // Without a majority, a hundred test writes can wait at each node. Most runs need far fewer descriptors, so a refusal is ignored.
+    let mut descriptors = getrlimit(Resource::Nofile);
+    descriptors.current = descriptors.maximum;
+    let _ = setrlimit(Resource::Nofile, descriptors);
+
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -208,7 +218,7 @@ async fn run(options: &Options) -> io::Result<Report> {
     let log = EventLog::new(time.clone(), !options.json);
     let ids: Vec<u64> = match &given {
         Some(cluster) => cluster.nodes.iter().map(|node| node.id).collect(),
-        None => (1..=options.nodes).collect(),
+        None => (1..=options.nodes.unwrap_or(5)).collect(),
     };
     // The clients assume that node ids count up from 1.
     if ids.iter().copied().ne(1..=ids.len() as u64) {

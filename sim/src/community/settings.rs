@@ -6,6 +6,7 @@ use clap::Args;
 use jiff::civil::Date;
 
 use super::market::read_gate;
+use crate::case::parameters::read_parameter;
 use crate::faults::duration::read_duration;
 
 /// More settings that replace those in the file. A new field in the public `Overrides` would break struct literals.
@@ -23,15 +24,24 @@ pub(crate) struct Settings {
     /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those faults.
     #[arg(long, value_name = "LENGTH", value_parser = read_fault_length)]
     pub(super) fault_length: Option<u64>,
-    /// With a community: replaces a value in the file's table `parameters`. May be repeated.
+    /// Replaces a value in the file's table `parameters`. May be repeated.
     #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter)]
-    pub(super) parameters: Vec<(String, String)>,
+    pub(crate) parameters: Vec<(String, String)>,
     /// With a community: replaces the seed in the variant's `bids = { random = SEED }`.
     #[arg(long, value_name = "SEED")]
     pub(super) bid_seed: Option<u64>,
     /// The file through which the runs of a sweep share their fault-free run.
     #[arg(long, hide = true)]
     pub(super) fault_free_cache: Option<PathBuf>,
+}
+
+impl Settings {
+    pub(crate) fn of_parameters(parameters: &[(String, String)]) -> Self {
+        Settings {
+            parameters: parameters.to_vec(),
+            ..Settings::default()
+        }
+    }
 }
 
 /// Reads a date without a time.
@@ -45,14 +55,5 @@ pub(super) fn read_fault_length(text: &str) -> Result<u64, String> {
     match read_duration(text) {
         Ok(ms) if ms.is_multiple_of(60_000) => Ok(ms / 60_000),
         _ => Err("expected whole minutes on the community's clock, such as `0m`, `45m` or `2h`".to_owned()),
-    }
-}
-
-pub(super) fn read_parameter(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) if !name.is_empty() && !value.is_empty() => {
-            Ok((name.to_owned(), value.to_owned()))
-        }
-        _ => Err("expected a name, `=` and a value, such as `margin=0.02`".to_owned()),
     }
 }

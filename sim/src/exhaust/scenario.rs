@@ -71,6 +71,7 @@ impl Template {
         cluster: Option<&ClusterFile>,
         nodes: Option<u64>,
         seed: Option<u64>,
+        parameters: &[(String, String)],
     ) -> io::Result<Template> {
         let invalid = |what: String| {
             let file = file.unwrap_or(Path::new("")).display();
@@ -81,7 +82,7 @@ impl Template {
                 let what = "a scenario with a [community] can't be run in every topology; expected one with meters, a [workload] or a [[program]]";
                 return Err(invalid(what.to_owned()));
             }
-            Some(file) => RunSpec::load(file),
+            Some(file) => RunSpec::load_with(file, None, parameters),
             None => RunSpec::parse("the built-in scenario", PROBES_ONLY),
         };
         let given = given.map_err(io::Error::other)?;
@@ -121,7 +122,7 @@ impl Template {
             .expect
             .iter()
             .filter(|expect| matches!(expect, Expect::Community(_)));
-        let case = RunSpec {
+        let mut case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),
             nodes,
@@ -138,6 +139,10 @@ impl Template {
             expect: of_trade.cloned().collect(),
             ..RunSpec::default()
         };
+        if let Some(trade) = &mut case.trade {
+            trade.test_writes.get_or_insert(true);
+        }
+
         let has_faults = !given.steps.is_empty()
             || !given.corrupt.is_empty()
             || given.drawn
@@ -239,7 +244,7 @@ mod tests {
             "/scenarios/ppa-partition.toml"
         ));
         for file in [None, Some(with_program), Some(with_trade)] {
-            let template = Template::new(file, None, Some(3), None).expect("a valid scenario");
+            let template = Template::new(file, None, Some(3), None, &[]).expect("a valid scenario");
             assert_eq!(template.has_dropped, file.is_some());
             for topology in Topology::all(3, true) {
                 let case = template.scenario(&topology);

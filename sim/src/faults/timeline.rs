@@ -105,6 +105,18 @@ pub enum EventKind {
     /// At the end of the run: a period in which the nodes and their links stayed as they were.
     #[doc(hidden)]
     Lasting(Box<Period>),
+    /// The test writes of the tick at this time are sent. The creation of the PPAs counts as the first tick.
+    #[doc(hidden)]
+    TickSent(u64),
+    /// A test write of the tick at this time is confirmed, and none of a later tick was before.
+    #[doc(hidden)]
+    TickConfirmed(u64),
+    /// A dishonest node falsifies or withholds something for the first time.
+    #[doc(hidden)]
+    Misbehaves,
+    /// A simulated node is the first to have this block's certificate. Unlike [`EventKind::Certified`], it is not sampled.
+    #[doc(hidden)]
+    FirstCertified(u64),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.
@@ -248,6 +260,10 @@ impl Timeline {
         }
         life.extend(now.map(|(since, phase)| (since..end_ms, phase)));
         life
+    }
+
+    pub(crate) fn has_misbehaved(&self, node: u64) -> bool {
+        self.of(node).any(|event| event.what == EventKind::Misbehaves)
     }
 
     /// The events of a node.
