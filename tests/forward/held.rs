@@ -9,7 +9,7 @@ use super::{bill, command, has_estimates, meter, trading, work};
 use crate::common::parties::Party;
 
 /// Forwards readings, each a meter, the epoch at whose start it was taken, and watt-hours. Returns the exit code and the log.
-fn run(party: &Party, config: &str, readings: &[(&str, u64, u64)]) -> (Option<i32>, String) {
+pub(super) fn run(party: &Party, config: &str, readings: &[(&str, u64, u64)]) -> (Option<i32>, String) {
     let lines: Vec<_> = readings
         .iter()
         .map(|(id, epoch, wh)| format!("{id} {}", json!({"t": epoch * 900, "wh": wh})))

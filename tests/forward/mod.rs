@@ -3,6 +3,7 @@
 mod broker;
 mod held;
 mod outage;
+mod restore;
 mod session;
 
 use std::fs::{self, File};
@@ -143,7 +144,7 @@ fn command(party: &Party, config: &str) -> Command {
 
 /// A running forwarder.
 struct Forwarder {
-    _process: Process,
+    process: Process,
     metrics: String,
     log: std::path::PathBuf,
 }
@@ -164,10 +165,10 @@ impl Forwarder {
         let mut command = command(party, &format!("metrics = '{metrics}'\n{config}"));
         command
             .args(["--timeout", "3"])
-            .stdin(Stdio::null())
+            .stdin(Stdio::piped())
             .stderr(File::create(&log).expect("a log"));
         Forwarder {
-            _process: Process(command.spawn().expect("it starts")),
+            process: Process(command.spawn().expect("it starts")),
             metrics,
             log,
         }

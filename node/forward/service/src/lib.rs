@@ -41,7 +41,8 @@ use store::Store;
 /// Forwards until `stop` completes, or until standard input has ended and its totals are delivered.
 ///
 /// # Errors
-/// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals still wait.
+/// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals still wait, or if it
+/// can't check that the cluster still has the delivered ones.
 pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()>) -> Result<(), Error> {
     let new = new_site(config)?.with_client_id(derived_client_id(config));
     let (store, site) = Store::open(&config.data, new)?;
@@ -76,8 +77,10 @@ pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()
         while timeout(round_interval(config), ended.notified()).await.is_err() {
             courier.round(false).await;
         }
-        courier.round(true).await;
-        recorder.lock().report().outcome()
+
+        let failure = courier.round(true).await;
+        recorder.lock().report().outcome()?;
+        failure.map_or(Ok(()), |error| Err(Error::Cluster(error)))
     };
     let outcome = tokio::select! {
         done = futures::future::try_join(input, delivery) => done.map(drop),

@@ -34,6 +34,8 @@ pub(crate) fn render(recorder: &Recorder) -> String {
         .sample(&[], report.readings);
     page.family("booked_total", "Totals that the cluster has accepted.")
         .sample(&[], report.booked);
+    page.family("resent_total", "Those of them that a recovery had lost.")
+        .sample(&[], report.resent);
     page.family("disk_failing", "Whether readings can't be saved.")
         .sample(&[], u8::from(report.is_disk_failing));
     if let Some(is_connected) = report.is_connected {

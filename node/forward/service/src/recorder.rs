@@ -3,8 +3,9 @@
 //! Others may read the site and the report. All changes go through the methods here, and are durable after [`Recorder::save`].
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use site::{Consent, Due, Edit, Event, Journals, Progress, Site, When};
+use site::{Consent, Due, Edit, Event, Journals, LedgerId, Progress, Site, When};
 
 use crate::clock::{Clock, SKEW_MS, show};
 use crate::config::Config;
@@ -261,8 +262,31 @@ impl Recorder {
 
     /// Notes a step in the delivery of a total.
     pub(crate) fn progress(&mut self, due: &Due, progress: Progress) {
+        if progress == Progress::Booked {
+            self.report.booked += 1;
+            self.report.resent += u64::from(self.site.is_resent(due));
+        }
+
         self.site.progress(due, progress, self.clock.now().ms);
-        self.report.booked += u64::from(progress == Progress::Booked);
+    }
+
+    pub(crate) fn set_ledger(&mut self, ledger: LedgerId) {
+        self.site.set_ledger(ledger);
+    }
+
+    /// Notes the kept totals of these epochs that their meters' journals lack.
+    pub(crate) fn find_missing(&mut self, epochs: Range<i64>, by_meter: &BTreeMap<String, Journals>) {
+        let unread = Journals::new();
+        for register in 0..self.site.register_count() {
+            let journals = by_meter.get(&self.site.definition(register).meter);
+            self.site
+                .find_missing(register, epochs.clone(), journals.unwrap_or(&unread));
+        }
+    }
+
+    /// Makes about this many of the missing totals due, and returns whether there were any.
+    pub(crate) fn reopen_missing(&mut self, count: usize) -> bool {
+        self.site.reopen_missing(count)
     }
 
     pub(crate) fn set_consent(&mut self, consent: Option<Consent>) {

@@ -60,6 +60,8 @@ pub(crate) struct Report {
     pub(crate) messages: u64,
     pub(crate) readings: u64,
     pub(crate) booked: u64,
+    /// The booked totals that a recovery had lost.
+    pub(crate) resent: u64,
     pub(crate) problems: BTreeMap<&'static str, u64>,
     pub(crate) backlog: Backlog,
     /// `None` without a broker.

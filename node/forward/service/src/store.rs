@@ -76,24 +76,30 @@ impl Store {
                 .write_all(&frame)
                 .and_then(|()| file.sync_data())
                 .map(|()| (file, room - frame.len())),
-            _ => self.rewrite(&site.snapshot()),
+            _ => self.rewrite(site),
         };
         self.failed = written.as_ref().err().map(|error| (Instant::now(), error.kind()));
         self.journal = Some(written?);
         Ok(())
     }
 
-    fn rewrite(&self, snapshot: &[u8]) -> io::Result<(File, usize)> {
+    fn rewrite(&self, site: &mut Site) -> io::Result<(File, usize)> {
         let new = self.folder.join("journal.new");
         let mut file = File::create(&new)?;
-        if let Err(error) = file.write_all(snapshot).and_then(|()| file.sync_all()) {
+        let mut size = 0;
+        let written = site.snapshot_parts().try_for_each(|part| {
+            size += part.len();
+            file.write_all(&part)
+        });
+        if let Err(error) = written.and_then(|()| file.sync_all()) {
             // The broker may need the space.
             let _ = fs::remove_file(&new);
             return Err(error);
         }
+
         fs::rename(&new, self.folder.join(JOURNAL))?;
         File::open(&self.folder)?.sync_all()?;
-        Ok((file, snapshot.len().max(MIN_GROWTH)))
+        Ok((file, size.max(MIN_GROWTH)))
     }
 }
 

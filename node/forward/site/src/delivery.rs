@@ -14,6 +14,20 @@ const IN_DOUBT_MS: i64 = 20 * 60_000;
 /// A meter's own statements by epoch, in booking order, each as its label and the energy drawn.
 pub type Journals = BTreeMap<i64, Vec<(String, i64)>>;
 
+/// The total that a meter's statements in one epoch have under a label, if they have that label.
+pub(crate) fn stored(statements: &[(String, i64)], label: &str) -> Option<Total> {
+    let mut estimates = Estimates::default();
+    for (label, drawn) in statements {
+        estimates.add(label, *drawn);
+    }
+
+    let own = statements.iter().filter(|row| row.0 == label);
+    Some(Total {
+        drawn: own.map(|row| row.1).reduce(i64::saturating_add)?,
+        is_estimate: estimates.has(label),
+    })
+}
+
 /// A total that the ledger may lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Due {
@@ -31,7 +45,8 @@ pub enum Plan {
     /// The ledger has it.
     Known,
     /// It is an estimate, and the ledger has a better value from another source, which stays: a measured one, or another folder's
-    /// higher total for the epoch in which this folder's readings begin.
+    /// higher total for the epoch in which this folder's readings begin. Or it is sent again after a recovery, and the ledger
+    /// has a value that no folder has booked.
     Outranked,
     /// The ledger has energy in the same direction under this other label, which may be the same energy. Or the total is an
     /// estimate, and this label has a measured 0, so it may have that energy in another epoch.
@@ -97,6 +112,23 @@ impl Delivery {
 
     pub(crate) fn is_done(&self) -> bool {
         self.delivered.is_some()
+    }
+
+    pub(crate) fn delivered(&self) -> Option<Total> {
+        self.delivered
+    }
+
+    /// Makes the total due again.
+    pub(crate) fn reopen(&mut self) {
+        self.delivered = None;
+    }
+
+    /// Lets this value count as the site's own.
+    pub(crate) fn having_booked(self, drawn: i64) -> Self {
+        Delivery {
+            booked: Some(drawn),
+            ..self
+        }
     }
 
     pub(crate) fn has(&self, total: Total) -> bool {

@@ -1,4 +1,4 @@
-//! The format of the journal file: a line with its version, a frame with a snapshot, and one frame for each sync.
+//! The format of the journal file: a line with its version, the frames of a snapshot, and one frame for each sync.
 //!
 //! A frame is its body's length, the CRC-32C of that length, the CRC-32C of the body, and the body in postcard's encoding. The numbers
 //! are 32-bit little-endian. A power cut can tear only the last frame, so an invalid frame before a valid one is damage.
@@ -7,7 +7,9 @@ use crc32c::crc32c;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-const VERSION: &[u8] = b"gridseal-forward/2\n";
+const VERSION: &[u8] = b"gridseal-forward/3\n";
+/// It has no records of kept totals or of the ledger.
+const SECOND_VERSION: &[u8] = b"gridseal-forward/2\n";
 /// It has another snapshot, and the same records.
 const FIRST_VERSION: &[u8] = b"gridseal-forward/1\n";
 const HEADER: usize = 12;
@@ -78,9 +80,14 @@ pub(crate) fn has_first_format(file: &[u8]) -> bool {
     file.starts_with(FIRST_VERSION)
 }
 
-/// The snapshot's frame, and the complete frames after it.
+/// Whether a release from 0.6.0 to 0.8.0 wrote the file.
+pub(crate) fn has_second_format(file: &[u8]) -> bool {
+    file.starts_with(SECOND_VERSION)
+}
+
+/// The snapshot's first frame, and the complete frames after it.
 pub(crate) fn frames(file: &[u8]) -> Result<(Frame<'_>, Vec<Frame<'_>>), Damaged> {
-    if !file.starts_with(VERSION) && !has_first_format(file) {
+    if !file.starts_with(VERSION) && !has_second_format(file) && !has_first_format(file) {
         return Err(Damaged::Format);
     }
     let snapshot = Frame::at(file, VERSION.len()).ok_or(Damaged::At(VERSION.len()))?;

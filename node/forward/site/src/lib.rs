@@ -11,8 +11,10 @@ mod delivery;
 mod first_format;
 mod gaps;
 mod journal;
+mod kept;
 mod marks;
 mod readings;
+mod recovery;
 mod register;
 mod sources;
 mod steps;
@@ -31,12 +33,14 @@ pub use delivery::{Consent, Due, Journals, Plan, Progress};
 pub use journal::Damaged;
 pub use marks::{FolderMark, is_folder_id};
 pub use readings::{Irregularity, WINDOW_MS};
+pub use recovery::LedgerId;
 pub use sources::Edit;
 pub use totals::Total;
 
 use definition::Origin;
 use delivery::Delivery;
 use gaps::Share;
+use kept::Kept;
 use readings::Sample;
 use register::Register;
 
@@ -74,6 +78,13 @@ enum Record {
     Shift(usize, i64, i64),
     /// With the time before which the register ignores readings.
     Origin(usize, Origin, i64),
+    Ledger(LedgerId),
+    /// Only in a snapshot.
+    Kept(usize, Kept),
+    /// The epochs of kept totals that the ledger may lack.
+    Missing(usize, Vec<i64>),
+    /// The epochs of missing totals that become due.
+    Reopen(usize, Vec<i64>),
 }
 
 /// The state of one forwarder.
@@ -87,6 +98,9 @@ pub struct Site {
     client_id: Option<String>,
     /// The topics of all sources that its registers have had.
     topics: BTreeSet<String>,
+    /// The journal stores this as a record after the snapshot.
+    #[serde(skip)]
+    ledger: Option<LedgerId>,
     /// The other folders whose totals it may replace.
     #[serde(skip)]
     replaced_folders: Vec<String>,
@@ -104,6 +118,7 @@ impl Site {
             consent: None,
             client_id: None,
             topics: BTreeSet::new(),
+            ledger: None,
             replaced_folders: Vec::new(),
             unsaved: Vec::new(),
         }
@@ -123,7 +138,12 @@ impl Site {
         if journal::has_first_format(file) {
             return Site::upgrade(snapshot.decode()?, &appended);
         }
+
         let mut site: Site = snapshot.decode()?;
+        if journal::has_second_format(file) {
+            site.registers.iter_mut().for_each(Register::begin_keeping);
+        }
+
         for frame in appended {
             for record in frame.decode::<Vec<Record>>()? {
                 site.apply(&record).ok_or(frame.damaged())?;
@@ -164,24 +184,34 @@ impl Site {
             state.keep_delivered(|_| delivered.contains(&register), epoch_ms);
             // Consent is given to a number of totals, which marks would exceed.
             state.finish_upgrade(site.consent.is_some(), epoch_ms);
+            state.begin_keeping();
         }
         Ok(site)
     }
 
     /// The content of a new journal file, which includes all unsaved changes.
     pub fn snapshot(&mut self) -> Vec<u8> {
+        Vec::from_iter(self.snapshot_parts()).concat()
+    }
+
+    /// The [snapshot](Self::snapshot) in parts, so that writing it needs no second copy of all kept totals.
+    #[doc(hidden)]
+    pub fn snapshot_parts(&mut self) -> impl Iterator<Item = Vec<u8>> {
         self.unsaved = Vec::new();
-        let mut shifts = Vec::new();
-        for (register, state) in self.registers.iter().enumerate() {
-            let own = state.shifts.0.iter();
-            shifts.extend(own.map(|(epoch, shift)| Record::Shift(register, *epoch, *shift)));
-        }
-        let file = journal::begin(self);
-        if shifts.is_empty() {
-            file
-        } else {
-            journal::frame(file, &shifts)
-        }
+
+        let registers = self.registers.iter().enumerate().map(|(register, state)| {
+            let mut records = vec![Record::Kept(register, state.kept.clone())];
+            let shifts = state.shifts.0.iter();
+            records.extend(shifts.map(|(epoch, shift)| Record::Shift(register, *epoch, *shift)));
+            records
+        });
+        // Damage to a file's last frame passes for a torn write, so that frame is empty.
+        let end = [Vec::from_iter(self.ledger.map(Record::Ledger)), Vec::new()];
+
+        let frames = registers
+            .chain(end)
+            .map(|records| journal::frame(Vec::new(), &records));
+        std::iter::once(journal::begin(&*self)).chain(frames)
     }
 
     /// The bytes to append to the journal file, if anything has changed.
@@ -384,6 +414,14 @@ impl Site {
 
     /// The mark to book for an estimate that yields to another source, unless the epoch has one. It shows `import` that the gap continues.
     pub fn missing_gap_mark(&self, due: &Due, statements: &[(String, i64)]) -> Option<String> {
+        // The mark would declare that value to be measured.
+        if self
+            .correction_of(due, statements)
+            .is_some_and(|value| value.is_estimate)
+        {
+            return None;
+        }
+
         let label = &self.definition(due.register).label;
         let [estimated, measured] = [true, false].map(|is_estimate| gap_mark(label, is_estimate));
         let is_missing = statements
@@ -404,18 +442,13 @@ impl Site {
     /// Decides what to send for a total. `statements` are the meter's own in that epoch, in booking order, each as a label and the
     /// energy drawn. Energy under the `separate` labels is not the registers'.
     pub fn plan(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> Plan {
-        let (register, (plan, _)) = (
-            &self.registers[due.register],
-            self.compare(due, statements, separate),
-        );
-        match register.shifts.0.get(&due.epoch) {
-            Some(shift) if due.total.is_estimate && !plan.yields() => {
-                let mut shifted = *due;
-                shifted.total.drawn = due.total.drawn.saturating_add(shift * register.definition.sign());
-                self.compare(&shifted, statements, separate).0
-            }
-            _ => plan,
+        let (plan, _) = self.compare(due, statements, separate);
+        let total = self.registers[due.register].shifted(due.epoch, due.total);
+        if plan.yields() || total == due.total {
+            return plan;
         }
+
+        self.compare(&Due { total, ..*due }, statements, separate).0
     }
 
     fn compare(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> (Plan, i64) {
@@ -430,16 +463,30 @@ impl Site {
             separate.iter().any(|own| own == label)
                 || all.any(|other| other.meter == register.definition.meter && other.label == label)
         };
-        let (label, sign) = (&register.definition.label, register.definition.sign());
-        let delivery = register.delivery(due.epoch);
+
+        let label = &register.definition.label;
+        let sign = register.definition.sign();
+        let owner = marks::owner(statements, label);
+        let mut delivery = register.delivery(due.epoch);
+        // After a recovery, the ledger may have an earlier value of this folder than the last one that it booked.
+        if owner.is_some_and(|folder| folder == self.folder_id()) {
+            delivery = delivery.having_booked(sum(statements, label));
+        }
+
         let (plan, energy) = delivery.plan(label, sign, due.total, statements, &is_separate);
-        let rival = marks::owner(statements, label).filter(|folder| {
+        if self.correction_of(due, statements).is_some() {
+            return (Plan::Outranked, energy);
+        }
+
+        let rival = owner.filter(|folder| {
             *folder != self.folder_id() && self.replaced_folders.iter().all(|id| id != folder)
         });
         let Some(rival) = rival else {
             return (plan, energy);
         };
-        let (own, theirs) = (due.total.drawn, sum(statements, label));
+
+        let own = due.total.drawn;
+        let theirs = sum(statements, label);
         if own == theirs {
             (Plan::Known, energy)
         } else if own.abs() < theirs.saturating_mul(sign) && register.begins_in(due.epoch, self.epoch_ms) {
@@ -506,6 +553,25 @@ impl Site {
                     .set_origin(origin.clone(), *not_before_ms);
                 if let Origin::Reads(source) = origin {
                     self.topics.insert(source.topic.clone());
+                }
+            }
+            Record::Ledger(ledger) => {
+                let earlier = self.ledger.replace(*ledger);
+                if earlier.is_some_and(|earlier| earlier.cluster != ledger.cluster) {
+                    for state in &mut self.registers {
+                        state.kept = Kept::default();
+                    }
+                }
+            }
+            Record::Kept(register, kept) => self.registers.get_mut(*register)?.kept.clone_from(kept),
+            Record::Missing(register, epochs) => {
+                for epoch in epochs {
+                    self.registers.get_mut(*register)?.kept.set_missing(*epoch);
+                }
+            }
+            Record::Reopen(register, epochs) => {
+                for epoch in epochs {
+                    self.registers.get_mut(*register)?.reopen(*epoch);
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! One register: its readings, and the delivery of their totals. Of a closed epoch, only an undelivered total remains.
+//! One register: its readings, and the delivery of their totals. Of a closed epoch, only the total remains.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::definition::{Definition, Origin};
 use crate::delivery::Delivery;
 use crate::gaps::Shifts;
+use crate::kept::Kept;
 use crate::readings::{Irregularity, Readings, Sample};
 use crate::totals::{Total, longest_interval_ms};
 
@@ -25,6 +26,9 @@ pub(crate) struct Register {
     /// The journal stores these as records after the snapshot.
     #[serde(skip)]
     pub(crate) shifts: Shifts,
+    /// Stored like the shifts.
+    #[serde(skip)]
+    pub(crate) kept: Kept,
     /// Whether it was defined since the site was restored.
     #[serde(skip)]
     pub(crate) is_current: bool,
@@ -57,6 +61,7 @@ impl Register {
             deliveries,
             marked_from: 0,
             shifts: Shifts::default(),
+            kept: Kept::default(),
             is_current: false,
             heard_ms: None,
             arrivals: None,
@@ -110,8 +115,11 @@ impl Register {
                 self.closed.insert(epoch, total);
                 self.forget_if_delivered(epoch);
             }
-            self.shifts
-                .forget_before(self.closed.keys().next().copied().unwrap_or(end));
+
+            // A kept estimate needs its shift to be recognised in the ledger.
+            let undelivered = self.closed.keys().next().copied().unwrap_or(end);
+            let kept = self.kept.next_epoch(0).unwrap_or(end);
+            self.shifts.forget_before(undelivered.min(kept));
         }
     }
 
@@ -155,8 +163,64 @@ impl Register {
     pub(crate) fn set_delivery(&mut self, epoch: i64, delivery: Delivery) {
         if epoch >= self.readings.first_open() || self.closed.contains_key(&epoch) {
             self.deliveries.insert(epoch, delivery);
+            self.keep(epoch, delivery);
             self.forget_if_delivered(epoch);
         }
+    }
+
+    fn keep(&mut self, epoch: i64, delivery: Delivery) {
+        if let Some(total) = delivery.delivered() {
+            // The readings serve as the clock, because a replay of the journal has no other.
+            self.kept.insert(epoch, total, self.newest_ms().unwrap_or(0));
+        }
+    }
+
+    /// Keeps the delivered totals that an earlier release still had, which are those of the open epochs.
+    pub(crate) fn begin_keeping(&mut self) {
+        self.kept = Kept::starting_at(self.readings.first_open());
+        for (epoch, delivery) in self.deliveries.clone() {
+            self.keep(epoch, delivery);
+        }
+    }
+
+    /// The epochs of the first `count` missing totals that aren't due yet, and of the rest of their gap, which is balanced as a whole.
+    pub(crate) fn next_missing(&self, count: usize) -> Vec<i64> {
+        let mut epochs = Vec::new();
+        let mut is_in_gap = false;
+        for (epoch, total) in self.kept.missing() {
+            let continues_gap = is_in_gap && total.is_estimate;
+            if epochs.len() >= count && !continues_gap {
+                break;
+            }
+
+            if self.deliveries.get(&epoch).is_none_or(Delivery::is_done) {
+                epochs.push(epoch);
+                is_in_gap = total.is_estimate;
+            }
+        }
+        epochs
+    }
+
+    /// Makes a kept total due again. If later readings have changed it, the newer total is due instead.
+    pub(crate) fn reopen(&mut self, epoch: i64) {
+        let Some(total) = self.kept.get(epoch) else {
+            return;
+        };
+
+        if epoch < self.readings.first_open() {
+            self.closed.entry(epoch).or_insert(total);
+        }
+        self.deliveries.entry(epoch).or_default().reopen();
+    }
+
+    /// What to book for a total, given the values that other sources have in its gap.
+    pub(crate) fn shifted(&self, epoch: i64, mut total: Total) -> Total {
+        if total.is_estimate
+            && let Some(shift) = self.shifts.0.get(&epoch)
+        {
+            total.drawn = total.drawn.saturating_add(shift * self.definition.sign());
+        }
+        total
     }
 
     fn forget_if_delivered(&mut self, epoch: i64) {

@@ -7,6 +7,7 @@ use gridseal_client::{Client, Error};
 use protocol::request::balancing::{Course, Journal};
 use site::{Due, Journals, Plan, Progress};
 
+use super::bulk::{BulkReader, epochs_at_once};
 use super::{Change, Courier, key_of};
 use crate::clock::show;
 use crate::input::name;
@@ -35,11 +36,21 @@ impl Courier<'_> {
         for due in due.iter().filter(is_wanted) {
             by_meter.entry(self.meter(due)).or_default().push(*due);
         }
-        let (client, node) = (self.client, self.node);
-        let reads = by_meter
-            .into_iter()
-            .map(|(meter, due)| async move { (journals(client, node, &meter, &due).await, due) });
-        let (mut reads, mut changes) = (stream::iter(reads).buffered(AT_ONCE), Vec::new());
+
+        let mut resent = self.read_resent(&by_meter).await?;
+        let mut reads = Vec::new();
+        for (meter, due) in by_meter {
+            reads.push((resent.remove(&meter).unwrap_or_default(), meter, due));
+        }
+        let client = self.client;
+        let node = self.node;
+        let mut reads = stream::iter(reads)
+            .map(
+                |(known, meter, due)| async move { (journals(client, node, &meter, &due, known).await, due) },
+            )
+            .buffered(AT_ONCE);
+
+        let mut changes = Vec::new();
         while let Some((journals, due)) = reads.next().await {
             match journals {
                 Ok(journals) => {
@@ -52,6 +63,32 @@ impl Courier<'_> {
         }
         changes.sort_unstable_by_key(|change| key_of(&change.due));
         Ok(changes)
+    }
+
+    /// Reads the journals of the totals that are sent again. Their epochs aren't new, so each would otherwise cost a request.
+    async fn read_resent(
+        &self,
+        by_meter: &BTreeMap<String, Vec<Due>>,
+    ) -> Result<BTreeMap<String, Journals>, Error> {
+        let mut by_epoch = BTreeMap::<i64, BTreeSet<&str>>::new();
+        for (meter, due) in by_meter {
+            let recorder = self.recorder.lock();
+            for due in due.iter().filter(|due| recorder.site().is_resent(due)) {
+                by_epoch.entry(due.epoch).or_default().insert(meter);
+            }
+        }
+
+        let epochs: Vec<i64> = by_epoch.keys().copied().collect();
+        let mut reader = BulkReader::new(self.client, self.node);
+        let mut all = BTreeMap::<String, Journals>::new();
+        for epochs in epochs.chunks(epochs_at_once(by_meter.len())) {
+            let meters = epochs.iter().flat_map(|epoch| &by_epoch[epoch]);
+            let meters: BTreeSet<String> = meters.copied().map(str::to_owned).collect();
+            for (meter, journals) in reader.read(&meters, epochs).await? {
+                all.entry(meter).or_default().extend(journals);
+            }
+        }
+        Ok(all)
     }
 
     fn plan(&mut self, due: Due, journals: &Journals) -> Option<Change> {
@@ -74,19 +111,13 @@ impl Courier<'_> {
             }
             Plan::Known => self.note([&due], Progress::Unneeded),
             Plan::Outranked => {
+                self.report_outranked(&due, statements);
+
                 // The total stays due until a later round finds its mark in the ledger.
                 self.holds.remove(&key_of(&due));
                 if gap_mark.is_none() {
                     self.note([&due], Progress::Unneeded);
                 }
-                self.recorder.lock().problem("outranked", Some(due.register), 5, |site| {
-                    let (register, start) = (name(site.definition(due.register)), show(due.epoch * site.epoch_ms()));
-                    format!(
-                        "{register}: the ledger already has a better value for {start} from another source or folder, which stays \
-                         instead of an estimate of {} Wh",
-                        due.total.drawn
-                    )
-                });
             }
             Plan::Conflicts(folder) => {
                 let why = format!(
@@ -117,20 +148,53 @@ impl Courier<'_> {
             marks: Vec::from_iter(gap_mark),
         })
     }
+
+    fn report_outranked(&self, due: &Due, statements: &[(String, i64)]) {
+        let mut recorder = self.recorder.lock();
+        let own = due.total.drawn;
+        let start = show(due.epoch * recorder.site().epoch_ms());
+        let text = match recorder.site().correction_of(due, statements) {
+            Some(value) if value.drawn == own => return,
+            Some(value) => format!(
+                "the recovered ledger has {} Wh for {start} from another source, which stays instead of this folder's {own} Wh",
+                value.drawn
+            ),
+            None => format!(
+                "the ledger already has a better value for {start} from another source or folder, which stays instead of an \
+                 estimate of {own} Wh"
+            ),
+        };
+
+        recorder.problem("outranked", Some(due.register), 5, |site| {
+            format!("{}: {text}", name(site.definition(due.register)))
+        });
+    }
 }
 
-/// Reads the journals of the totals' epochs.
-async fn journals(client: &Client, node: usize, meter: &str, due: &[Due]) -> Result<Journals, Error> {
-    let mut epochs: Vec<u64> = due.iter().map(|due| due.epoch.unsigned_abs()).collect();
+/// Reads the journals of the totals' epochs, except for those that are `known`, and returns them all.
+async fn journals(
+    client: &Client,
+    node: usize,
+    meter: &str,
+    due: &[Due],
+    mut known: Journals,
+) -> Result<Journals, Error> {
+    let unknown = due.iter().filter(|due| !known.contains_key(&due.epoch));
+    let mut epochs: Vec<u64> = unknown.map(|due| due.epoch.unsigned_abs()).collect();
     epochs.dedup();
+    if epochs.is_empty() {
+        return Ok(known);
+    }
+
     let newest = Course::new(meter)
         .before(epochs.last().map_or(0, |last| last + 1))
         .limit(1);
     let Some(course) = client.find(node, &newest).await? else {
         tracing::warn!("{meter} is new to the ledger, and so has no group or contract");
-        return Ok(Journals::new());
+        return Ok(known);
     };
     epochs.retain(|epoch| course.first().is_some_and(|newest| *epoch <= newest.epoch));
+
     let read = |epoch: u64| async move {
         let journal = client.fetch(node, &Journal::new(meter, epoch)).await?;
         let own = journal
@@ -149,9 +213,11 @@ async fn journals(client: &Client, node: usize, meter: &str, due: &[Due]) -> Res
         });
         Ok::<_, Error>((epoch.cast_signed(), signed.collect::<Vec<_>>()))
     };
-    stream::iter(epochs)
+    let rest: Journals = stream::iter(epochs)
         .map(read)
         .buffered(AT_ONCE)
         .try_collect()
-        .await
+        .await?;
+    known.extend(rest);
+    Ok(known)
 }

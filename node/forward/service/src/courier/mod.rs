@@ -2,8 +2,10 @@
 //!
 //! Holds are kept only in memory, so a restart retries everything.
 
+mod bulk;
 mod compare;
 mod consent;
+mod recovery;
 mod send;
 
 use std::collections::BTreeMap;
@@ -11,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gridseal_client::{ApiRequest, Client, Error};
+use ledger::Digest;
 use parking_lot::Mutex;
 use protocol::Call as _;
 use protocol::request::{access, cluster};
@@ -21,11 +24,14 @@ use tokio::time::Instant;
 use crate::clock::{SKEW_MS, show};
 use crate::recorder::Recorder;
 use crate::report::{Backlog, Reason, Waiting};
+use recovery::Comparison;
 
 /// The pause between two looks at the cluster's time while nothing is due.
 const IDLE: Duration = Duration::from_secs(25);
 /// A refused total is retried after as long as it has been held, up to this.
 const LONGEST_HOLD: Duration = Duration::from_secs(15 * 60);
+/// After a recovery, about this many totals are due at once. A due total takes far more memory than a kept one.
+const RESENT_AT_ONCE: usize = 6_000;
 
 /// A total to send.
 struct Change {
@@ -56,6 +62,9 @@ pub(crate) struct Courier<'a> {
     seen: Option<(Instant, i64)>,
     /// By epoch and register.
     holds: BTreeMap<(i64, usize), Hold>,
+    comparison: Option<Comparison>,
+    /// The time from which on the kept totals were compared, until the result is logged.
+    unreported_recovery: Option<String>,
 }
 
 impl<'a> Courier<'a> {
@@ -68,20 +77,39 @@ impl<'a> Courier<'a> {
             rules: 0,
             seen: None,
             holds: BTreeMap::new(),
+            comparison: None,
+            unreported_recovery: None,
         }
     }
 
-    /// Delivers what it can, and reports what still waits.
-    pub(crate) async fn round(&mut self, has_ended: bool) {
+    /// Delivers what it can, and reports what still waits. Returns the failure that ended it early, which it has logged.
+    pub(crate) async fn round(&mut self, has_ended: bool) -> Option<Error> {
+        let resent_before = self.recorder.lock().report().resent;
+        let mut failure = self.pass(has_ended).await;
+        while failure.is_none() && self.recorder.lock().reopen_missing(RESENT_AT_ONCE) {
+            failure = self.pass(has_ended).await;
+        }
+
+        let resent = self.recorder.lock().report().resent - resent_before;
+        if failure.is_none() || resent > 0 {
+            self.report_resent(resent);
+        }
+        failure
+    }
+
+    /// The part of a round for the totals that are due now.
+    async fn pass(&mut self, has_ended: bool) -> Option<Error> {
         let mut due = self.recorder.lock().due(has_ended);
         self.holds
             .retain(|key, _| due.binary_search_by_key(key, key_of).is_ok());
+
         let booked_before = self.recorder.lock().report().booked;
-        let needs_look = !has_ended && self.seen.is_none_or(|(at, _)| at.elapsed() > IDLE);
-        let failure = match needs_look || due.iter().any(|due| self.is_ready(due)) {
-            true => self.deliver(&due).await.err(),
-            false => None,
+        let failure = if self.needs_look(has_ended) || due.iter().any(|due| self.is_ready(due)) {
+            self.deliver(&due).await.err()
+        } else {
+            None
         };
+
         let mut recorder = self.recorder.lock();
         recorder.save();
         if recorder.report().booked > booked_before {
@@ -94,9 +122,10 @@ impl<'a> Courier<'a> {
             });
             due = recorder.due(has_ended);
         }
-        let failure = failure.map(|error| match error {
-            Error::NoAnswer(why) => (Reason::Unreachable, Arc::from(why)),
-            Error::Refused(why) | Error::Impossible(why) => (Reason::Refused, Arc::from(why)),
+
+        let cause = failure.as_ref().map(|error| match error {
+            Error::NoAnswer(why) => (Reason::Unreachable, Arc::from(why.as_str())),
+            Error::Refused(why) | Error::Impossible(why) => (Reason::Refused, Arc::from(why.as_str())),
         });
         let mut backlog = Backlog::new();
         for due in &due {
@@ -104,7 +133,7 @@ impl<'a> Courier<'a> {
                 .holds
                 .get(&key_of(due))
                 .map(|hold| (hold.reason, Arc::clone(&hold.why)));
-            if let Some((reason, why)) = held.or_else(|| failure.clone()) {
+            if let Some((reason, why)) = held.or_else(|| cause.clone()) {
                 let (meter, since_ms) = (
                     recorder.site().definition(due.register).meter.clone(),
                     due.epoch * recorder.site().epoch_ms(),
@@ -120,6 +149,16 @@ impl<'a> Courier<'a> {
             }
         }
         recorder.set_backlog(backlog);
+        failure
+    }
+
+    /// Whether to ask the cluster even if nothing is due.
+    fn needs_look(&self, has_ended: bool) -> bool {
+        if has_ended {
+            // A recovery may have lost what was delivered.
+            return self.recorder.lock().site().kept_from().is_some();
+        }
+        self.comparison.is_some() || self.seen.is_none_or(|(at, _)| at.elapsed() > IDLE)
     }
 
     /// On success, each total is either delivered or held.
@@ -146,7 +185,7 @@ impl<'a> Courier<'a> {
         self.deliver_old(old).await
     }
 
-    /// Reads the cluster's time and settings, and returns the oldest epoch of its correction window.
+    /// Reads the cluster's time, settings and generation, and returns the oldest epoch of its correction window.
     async fn look(&mut self, newest_epoch: i64) -> Result<i64, Error> {
         // The read is linearizable, so the node that answers reaches a majority.
         let response = self
@@ -159,8 +198,11 @@ impl<'a> Courier<'a> {
         let ledger_ms = response.now.unwrap_or(0).cast_signed();
         let rights: Rights = response.parse(access::List::NAME)?;
         self.check_clock(ledger_ms, newest_epoch)?;
+
+        let status = self.client.fetch(self.node, &cluster::Status::new()).await?;
         let epoch_ms = self.recorder.lock().site().epoch_ms();
-        if self.rules < send::MARKING_RULES {
+        let known = self.recorder.lock().site().ledger();
+        if known.is_none_or(|known| Digest(known.cluster) != status.cluster.0) {
             let theirs = self
                 .client
                 .fetch(self.node, &cluster::Genesis::new())
@@ -172,17 +214,17 @@ impl<'a> Courier<'a> {
                     "the cluster's epochs last {seconds} s; set `epoch_seconds = {seconds}` and a new `data` folder"
                 )));
             }
-            let rules = self
-                .client
-                .fetch(self.node, &cluster::Status::new())
-                .await?
-                .rules_in_force();
-            if std::mem::replace(&mut self.rules, rules) == 0 && rules < send::MARKING_RULES {
-                tracing::warn!(
-                    "until `gridseal rules adopt 5`, calls of metering.updateReading for these meters would add to their totals"
-                );
-            }
         }
+
+        // A recovery can also undo the adoption of rules.
+        let rules = status.rules_in_force();
+        if std::mem::replace(&mut self.rules, rules) != rules && rules < send::MARKING_RULES {
+            tracing::warn!(
+                "until `gridseal rules adopt 5`, calls of metering.updateReading for these meters would add to their totals"
+            );
+        }
+
+        self.follow_ledger(&status).await?;
         Ok(rights.policy.map_or(0, |policy| {
             (ledger_ms / epoch_ms).saturating_sub_unsigned(policy.correction_epochs)
         }))

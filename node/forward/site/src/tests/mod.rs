@@ -4,6 +4,7 @@ mod edits;
 mod examples;
 mod folders;
 mod laws;
+mod recovery;
 mod steps;
 mod upgrade;
 

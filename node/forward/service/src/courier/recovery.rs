@@ -1,0 +1,139 @@
+//! Notices that the ledger is no longer the one that got the earlier totals, and finds those that a recovery has lost.
+
+use std::collections::BTreeSet;
+
+use gridseal_client::Error;
+use ledger::Digest;
+use protocol::response::node::status::Status;
+use site::{LedgerId, Site};
+
+use super::Courier;
+use super::bulk::{BulkReader, epochs_at_once};
+use crate::clock::show;
+
+/// How far the kept totals have been compared with a ledger. After a network failure, the comparison continues there.
+#[derive(Clone, Copy)]
+pub(super) struct Comparison {
+    ledger: LedgerId,
+    next_epoch: i64,
+}
+
+impl Courier<'_> {
+    /// Makes the ledger of this status the one to which the folder delivers.
+    pub(super) async fn follow_ledger(&mut self, status: &Status) -> Result<(), Error> {
+        let current = identify(status)?;
+        let known = self.recorder.lock().site().ledger();
+        if known == Some(current) {
+            return Ok(());
+        }
+
+        // An earlier release didn't note the ledger, so any recovery may have come after its deliveries.
+        let earlier = known.unwrap_or(LedgerId {
+            generation: Digest::ZERO.0,
+            ..current
+        });
+        if earlier.cluster != current.cluster {
+            self.warn(
+                "other_cluster",
+                format!(
+                    "this folder was used with another cluster, {}, and now delivers to {}. The totals that the other cluster got \
+                     are forgotten, and not sent to this one. To book the same readings here, forward them with a new `data` folder",
+                    Digest(earlier.cluster),
+                    Digest(current.cluster)
+                ),
+            );
+        } else if earlier.generation != current.generation {
+            self.compare_kept(current).await?;
+        }
+
+        // The reasons for which totals were held belong to the earlier ledger.
+        self.holds.clear();
+        self.comparison = None;
+        self.recorder.lock().set_ledger(current);
+        Ok(())
+    }
+
+    /// Notes the kept totals that the ledger lacks. Those that can't be read in bulk count as missing, so that their delivery reads
+    /// them singly or reports the refusal.
+    async fn compare_kept(&mut self, ledger: LedgerId) -> Result<(), Error> {
+        let Some(since) = kept_since(self.recorder.lock().site()) else {
+            return Ok(());
+        };
+        let mut next_epoch = match self.comparison {
+            Some(comparison) if comparison.ledger == ledger => comparison.next_epoch,
+            _ => {
+                self.warn(
+                    "recovered",
+                    format!(
+                        "the cluster has been recovered, so the totals that it lacks are sent again. This folder has them from \
+                         {since} on. Book any earlier ones from a file, and repeat the imports and corrections made after the backup"
+                    ),
+                );
+                0
+            }
+        };
+
+        let meters = all_meters(self.recorder.lock().site());
+        let mut reader = BulkReader::new(self.client, self.node);
+        loop {
+            self.comparison = Some(Comparison { ledger, next_epoch });
+            let Some(first) = self.recorder.lock().site().next_kept_epoch(next_epoch) else {
+                break;
+            };
+            let epochs: Vec<i64> = (first..).take(epochs_at_once(meters.len())).collect();
+            let journals = reader.read(&meters, &epochs).await?;
+
+            next_epoch = epochs[epochs.len() - 1] + 1;
+            let mut recorder = self.recorder.lock();
+            recorder.find_missing(first..next_epoch, &journals);
+            recorder.save();
+        }
+
+        self.unreported_recovery = Some(since);
+        Ok(())
+    }
+
+    /// Logs how many totals a round has sent again. After a comparison, 0 is worth saying too.
+    pub(super) fn report_resent(&mut self, count: u64) {
+        if count == 0 && self.unreported_recovery.is_none() {
+            return;
+        }
+
+        let since = self.unreported_recovery.take();
+        if let Some(since) = since.or_else(|| kept_since(self.recorder.lock().site())) {
+            tracing::info!("sent {count} total(s) again, of those kept from {since} on");
+        }
+    }
+
+    /// These warnings are rare, and none may be left out of the log.
+    fn warn(&self, kind: &'static str, text: String) {
+        self.recorder.lock().problem(kind, None, u64::MAX, |_| text);
+    }
+}
+
+fn identify(status: &Status) -> Result<LedgerId, Error> {
+    // Taking this for another cluster would discard the kept totals just when a new host needs them.
+    if status.cluster.0 == Digest::ZERO {
+        return Err(Error::NoAnswer(format!("node {} has no ledger yet", status.node)));
+    }
+
+    let cluster = status.cluster.0;
+    let generation = status
+        .generation
+        .map_or(Digest::ZERO, |generation| generation.id.0);
+    Ok(LedgerId {
+        cluster: cluster.0,
+        generation: generation.0,
+    })
+}
+
+fn kept_since(site: &Site) -> Option<String> {
+    Some(show(site.kept_from()? * site.epoch_ms()))
+}
+
+fn all_meters(site: &Site) -> BTreeSet<String> {
+    let registers = 0..site.register_count();
+    registers
+        .map(|register| site.definition(register).meter.clone())
+        .collect()
+}

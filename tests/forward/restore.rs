@@ -1,0 +1,155 @@
+//! The cluster is restored from a backup, or replaced by another.
+
+use std::fs;
+use std::io::Write as _;
+use std::ops::RangeInclusive;
+
+use ledger::Role;
+use local_cluster::read_log;
+use serde_json::json;
+
+use super::held::run;
+use super::{Forwarder, bill, meter, trading, work};
+use crate::common::cluster::SOON;
+use crate::common::parties::{Parties, Party};
+use crate::common::{copy, eventually};
+
+/// Recovers the cluster from the directory `backup` of `coop`.
+fn recover(parties: &mut Parties) {
+    parties.all.iter_mut().for_each(Party::kill9);
+
+    let [coop, factory, grid] = &parties.all;
+    let recover = ["recover", "--from", "backup", "--yes"];
+    coop.ok(&recover);
+    factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
+    coop.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
+    for party in [factory, grid] {
+        let file = "data/generation.json";
+        fs::copy(coop.dir.join(file), party.dir.join(file)).expect("the generation");
+        fs::remove_dir_all(party.dir.join(format!("data/node-{}/disk", party.id))).expect("the old disk");
+    }
+
+    parties.all.iter_mut().for_each(Party::spawn);
+    parties.all.iter_mut().for_each(Party::wait_ready);
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_running_forwarder_restores_the_bill_after_three_lost_days() {
+    let (mut parties, _network) = trading(900, &["roof"]);
+    let [coop, factory, grid] = &parties.all;
+    let first = coop.now().get() / 900_000 - 300;
+    let mut forwarder = Forwarder::spawn(grid, &(meter("coop/roof", true) + &meter("factory/roof", true)));
+    let mut input = forwarder.process.0.stdin.take().expect("a pipe");
+    let mut report = |numbers: RangeInclusive<u64>| {
+        for n in numbers.filter(|n| !(40..45).contains(n)) {
+            for (id, wh) in [("coop/roof", n * n + n), ("factory/roof", 251 * n)] {
+                writeln!(
+                    input,
+                    "{id} {}",
+                    json!({"t": (first + n) * 900, "wh": 70_000 + wh})
+                )
+                .expect("it reads");
+            }
+        }
+    };
+    let figures = |factory: &Party| {
+        let bill = bill(factory, "factory/roof", first..first + 292);
+        ["drawnKwh", "contracts", "remarks"].map(|field| bill[field].clone())
+    };
+
+    report(0..=4);
+    forwarder.wait_for("booked_total", 2 * 4);
+    let correction = format!("meterId=factory/roof epoch={first} label=drawn drawn=1 flow=drawn");
+    work(grid, &format!("call balancing.setSettlement {correction}"));
+    coop.ok(&["backup", "backup"]);
+    report(5..=292);
+    forwarder.wait_for("booked_total", 2 * 292);
+    let without_loss = figures(factory);
+    assert_eq!(without_loss[0], "73.042");
+
+    recover(&mut parties);
+    report(293..=293);
+    eventually("the forwarder has sent totals again", SOON, || {
+        read_log(&forwarder.log).contains("total(s) again").then_some(())
+    });
+    // On a busy machine, a failed round leaves the rest to the next.
+    eventually("the bill is as before", SOON, || {
+        (figures(&parties.all[1]) == without_loss).then_some(())
+    });
+    assert!(
+        forwarder
+            .metric("resent_total")
+            .is_some_and(|count| count <= 2 * 288)
+    );
+}
+
+#[test]
+fn resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
+    let (mut parties, _network) = trading(900, &["roof"]);
+    let [coop, _, grid] = &parties.all;
+    let recent = coop.now().get() / 900_000 - 20;
+    let old = recent - 100 * 96;
+    let config = ["coop/roof", "factory/roof", "new"]
+        .map(|id| meter(id, true))
+        .concat();
+    let release = |parties: &Parties, log: &str| {
+        let [coop, factory, grid] = &parties.all;
+        parties.grant(&grid.key("work.key"), Role::Metering, "new");
+        let digest = &log.split_once("gridseal approve ").expect(log).1[..64];
+        for party in [coop, factory] {
+            work(party, &format!("approve {digest}"));
+        }
+
+        let (code, log) = run(grid, &config, &[]);
+        assert_eq!(code, Some(0), "{log}");
+        log
+    };
+
+    coop.ok(&["backup", "backup"]);
+    let readings = [
+        ("coop/roof", old, 1_000),
+        ("coop/roof", old + 3, 1_600),
+        ("factory/roof", recent, 50),
+        ("factory/roof", recent + 1, 80),
+        ("new", recent, 10),
+        ("new", recent + 1, 15),
+    ];
+    release(&parties, &run(grid, &config, &readings).1);
+
+    recover(&mut parties);
+    let [coop, _, grid] = &parties.all;
+    let (code, log) = run(grid, &config, &[]);
+    assert_eq!(code, Some(1), "{log}");
+    let since = jiff::Timestamp::from_second((old * 900).cast_signed()).expect("a time");
+    for part in [
+        &format!("sent 1 total(s) again, of those kept from {since} on"),
+        "3 total(s) of coop/roof wait",
+        "1 total(s) of new wait",
+    ] {
+        assert!(log.contains(part), "{part} in {log}");
+    }
+
+    let log = release(&parties, &log);
+    assert!(log.contains("sent 4 total(s) again"), "{log}");
+    assert_eq!(bill(coop, "coop/roof", old..old + 3)["fedInKwh"], "0.600");
+}
+
+#[test]
+fn a_folder_that_moves_to_another_cluster_warns_and_delivers_only_new_totals() {
+    let (trial, _network) = trading(900, &[]);
+    let config = meter("coop/roof", true);
+    let first = trial.all[0].now().get() / 900_000 - 20;
+    let readings = [("coop/roof", first, 1_000), ("coop/roof", first + 1, 1_250)];
+    assert_eq!(run(&trial.all[2], &config, &readings).0, Some(0));
+
+    let (production, _network) = trading(900, &[]);
+    let [coop, _, grid] = &production.all;
+    copy(
+        &trial.all[2].dir.join("forward-data"),
+        &grid.dir.join("forward-data"),
+    );
+    let (code, log) = run(grid, &config, &[("coop/roof", first + 2, 1_290)]);
+    assert!(code == Some(0) && log.contains("another cluster"), "{log}");
+    assert_eq!(bill(coop, "coop/roof", first..first + 2)["fedInKwh"], "0.040");
+}
