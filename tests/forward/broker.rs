@@ -5,10 +5,13 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 
 use local_cluster::free_address;
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::Process;
 use crate::common::cluster::SOON;
 use crate::common::eventually;
+
+const SHIPPED: &str = include_str!("../../node/deploy/forward/mosquitto.conf");
 
 pub struct Broker {
     process: Option<Process>,
@@ -19,6 +22,17 @@ pub struct Broker {
 
 impl Broker {
     pub fn start() -> Broker {
+        Broker::with_settings(SHIPPED)
+    }
+
+    /// Starts it with the guide's stricter setting.
+    pub fn saving_every_message() -> Broker {
+        let strict = "autosave_on_changes true\nautosave_interval 1\n";
+        assert!(include_str!("../../docs/guides/forwarding.md").contains(strict));
+        Broker::with_settings(&SHIPPED.replace("autosave_interval 900\n", strict))
+    }
+
+    fn with_settings(settings: &str) -> Broker {
         let dir = tempfile::tempdir().expect("a folder");
         let [plain, tls] = [(); 2].map(|()| free_address().expect("a free port"));
         let [(host, plain_port), (tls_host, tls_port)] =
@@ -26,8 +40,7 @@ impl Broker {
         let made = rcgen::generate_simple_self_signed([tls_host.to_owned()]).expect("a certificate");
         // If root starts it, it would otherwise change to a user who can't read the folder.
         let settings = format!(
-            "{}user root\npassword_file users\nlistener {plain_port} {host}\nlistener {tls_port} {tls_host}\ncertfile cert.pem\nkeyfile key.pem\n",
-            include_str!("../../node/deploy/forward/mosquitto.conf")
+            "{settings}user root\npassword_file users\nlistener {plain_port} {host}\nlistener {tls_port} {tls_host}\ncertfile cert.pem\nkeyfile key.pem\n"
         );
         for (name, text) in [
             ("mosquitto.conf", settings),
@@ -46,6 +59,13 @@ impl Broker {
         broker.run("mosquitto_passwd", &["-b", "-c", "users", "site", "secret"]);
         broker.restart();
         broker
+    }
+
+    /// Stops it as a service manager does.
+    pub fn stop(&mut self) {
+        let mut process = self.process.take().expect("it runs");
+        kill_process(Pid::from_child(&process.0), Signal::TERM).expect("a signal");
+        process.0.wait().expect("it ends");
     }
 
     /// Kills it with -9 if it runs, and starts it.

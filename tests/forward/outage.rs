@@ -103,13 +103,21 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
         assert_eq!(cut, calm);
     }
 
-    // The broker is killed too, and the readings of three epochs never reach it.
+    // The broker saves its queue when it stops. When it is killed, it loses the messages since then.
     drop((forwarder, calm));
+    publish(&broker, 17..19);
+    broker.stop();
+    broker.restart();
+    publish(&broker, 19..22);
     broker.restart();
     publish(&broker, 22..25);
     let _forwarder = Forwarder::start(coop, &site);
     wait_for_sum(grid, "coop/cut", first..first + 12, -5_760);
-    for (epochs, kwh, is_estimate) in [(8..11, "2.280", true), (11..12, "0.920", false)] {
+    for (epochs, kwh, is_estimate) in [
+        (8..9, "0.680", false),
+        (9..11, "1.600", true),
+        (11..12, "0.920", false),
+    ] {
         let bill = bill(coop, "coop/cut", first + epochs.start..first + epochs.end);
         assert!(
             bill["fedInKwh"] == kwh && has_estimates(&bill) == is_estimate,
@@ -121,7 +129,8 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
 #[test]
 #[ignore = "needs Mosquitto: run by `.ci/run`"]
 fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
-    let ((mut parties, network), mut broker) = (trading(1, &["roof"]), Broker::start());
+    let (mut parties, network) = trading(1, &["roof"]);
+    let mut broker = Broker::saving_every_message();
     for party in &parties.all[..2] {
         party.ok(&[
             "call",
