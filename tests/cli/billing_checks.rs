@@ -317,6 +317,30 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
 }
 
 #[test]
+fn a_run_that_a_recovery_has_lost_is_explained() {
+    let mut cluster = elm(&[]);
+    fs::create_dir_all(cluster.path("invoices/2024-09")).expect("the folder of the sent invoices");
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        2,
+        &["hasn't billed that month"],
+    );
+
+    cluster.kill9(1);
+    assert_says(
+        cluster.cli(&["recover", "--yes", "--data", &cluster.data()]),
+        0,
+        &["withdrawn"],
+    );
+    cluster.restart(1);
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        2,
+        &["recovered", "same invoice numbers"],
+    );
+}
+
+#[test]
 fn a_partner_that_occurs_only_in_a_correction_has_its_name() {
     let agreement =
         "[[ppa]]\nseller = 'Rita'\nbuyer = 'Finn'\nprice = '10 ct'\nvalid_until = '2024-09-30'\n[sharing]";

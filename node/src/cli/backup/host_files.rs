@@ -39,6 +39,8 @@ pub(super) struct CertificateFile {
 pub(super) struct HostFiles {
     pub(super) certificates: Vec<CertificateFile>,
     pub(super) private: BTreeSet<PathBuf>,
+    /// The directories in which the nodes record that they have run.
+    pub(super) run_records: Vec<PathBuf>,
 }
 
 impl HostFiles {
@@ -74,9 +76,16 @@ impl HostFiles {
                 ),
             }
         }
+
+        let run_records = local
+            .iter()
+            .map(|node| identity::node_key_path(data, *node).with_file_name("has-run"))
+            .filter(|path| path.exists())
+            .collect();
         Ok(HostFiles {
             certificates,
             private,
+            run_records,
         })
     }
 }

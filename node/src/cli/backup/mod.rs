@@ -142,6 +142,12 @@ impl Backup {
             let note = if path.exists() { "" } else { " (not found here)" };
             outln!("  {}{note}", path.display());
         }
+        for path in &host_files.run_records {
+            outln!(
+                "  {} (a directory; it stops a new host from founding an empty cluster)",
+                path.display()
+            );
+        }
 
         let options = cluster_file::options(&self.place);
         let restore = as_called(&format!("gridseal recover --from {}{options}", quoted(&to)));

@@ -84,12 +84,7 @@ impl Command {
         match requests.recorded().await? {
             Some(run) if self.is_final => return Err(self.billed_twice(run.number)),
             Some(_) => {}
-            None if self.is_final && folder.exists() => {
-                return Err(Failure::Usage(format!(
-                    "{} exists, although this community hasn't billed that month; move it, or choose another --out",
-                    folder.display()
-                )));
-            }
+            None if self.is_final && folder.exists() => return Err(unrecorded(&session, &folder).await),
             None => apply::update_prices(&session).await?,
         }
         // A folder that can't be written must fail before anything is recorded.
@@ -276,6 +271,28 @@ impl Command {
         );
         Ok(())
     }
+}
+
+/// Explains why a month has a folder, although the ledger has no run for it.
+async fn unrecorded(session: &Session, folder: &Path) -> Failure {
+    let status = match session.client.fetch(0, &cluster::Status::new()).await {
+        Ok(status) => status,
+        Err(error) => return error.into(),
+    };
+
+    let folder = folder.display();
+    if status.generation.is_none_or(|generation| generation.number == 0) {
+        return Failure::Usage(format!(
+            "{folder} exists, although this community hasn't billed that month; move it, or choose another --out"
+        ));
+    }
+    Failure::Usage(format!(
+        "{folder} exists, but the ledger has no run for that month. The cluster has been recovered, probably from a backup that \
+         lacks the run. A new run uses the same invoice numbers, and no later run corrects a difference from the invoices that you \
+         have sent. Book the values of the lost run again, until a draft has the amounts of {folder}/{}. Then move that folder, or \
+         choose another --out",
+        invoice::TABLE
+    ))
 }
 
 /// A line for each meter.
