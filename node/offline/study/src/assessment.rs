@@ -178,8 +178,9 @@ impl Study {
                 .map(|(member, account)| Indicators {
                     used: account.used + car_use(member).max(0),
                     made: account.made,
-                    // What a car feeds back of its initial charge is nobody's production.
+                    // What a car or a battery delivers of its initial charge is nobody's production.
                     uncovered: covered.remainders[member][0] - car_use(member).min(0)
+                        + details.initial_delivery.get(member).copied().unwrap_or(0)
                         + details.cut(member)[0],
                     unused: covered.remainders[member][1] + details.cut(member)[1],
                     covered: covered.covered[member],

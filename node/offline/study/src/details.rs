@@ -18,6 +18,8 @@ pub(crate) struct Details {
     pub(crate) car_use: Vec<i64>,
     /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
+    /// By member, if there are batteries: the watt-hours that its stationary ones delivered from their initial charge.
+    pub(crate) initial_delivery: Vec<i64>,
     pub(crate) lines: Option<LineResults>,
     pub(crate) net_flow: NetFlow,
     /// By member: the bill and the unserved energy without trading, if they were computed with the variant's own battery schedules.

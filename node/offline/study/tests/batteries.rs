@@ -120,6 +120,38 @@ fn energy_charged_from_the_grid_is_not_ones_own() {
     assert_eq!(column(&study, "members", "co2_g"), ["64", "100", "100", "100"]);
 }
 
+#[test]
+fn an_initial_charge_lowers_the_bill_and_is_nobodys_production() {
+    let values = meters(&[("a", &[(250, 0); 4]), ("b", &[(0, 0); 4])]);
+    for control in ["'own-use'", "'own-bill'", "'community'"] {
+        let rest = format!("initial = '1 kWh'\n{SHARING}");
+        let study = run(&text(TARIFF, 50, control, &rest), &values);
+
+        assert_eq!(numbers(&study, "variants", "bill"), [0.3, 0.15], "{control}");
+        assert_eq!(numbers(&study, "variants", "self_sufficiency"), [0.0; 2]);
+        let notes = study.assess().expect("assessed").notes();
+        assert!(notes.concat().contains("hold at the start"), "{notes:?}");
+    }
+
+    // The battery delivers 500 Wh from its initial charge, and 250 Wh from the roof.
+    let values = meters(&[("a", &[(0, 1_000), (1_000, 0)]), ("b", &[(0, 0); 2])]);
+    let study = run(&text(TARIFF, 50, "'own-use'", "initial = '1 kWh'"), &values);
+    assert_eq!(numbers(&study, "variants", "self_sufficiency"), [0.0, 0.25]);
+}
+
+#[test]
+fn a_battery_with_an_empty_list_of_trips_is_a_car() {
+    let values = meters(&[("a", &[(250, 0); 4]), ("b", &[(0, 0); 4])]);
+    let study = run(
+        &text(TARIFF, 100, "'own-use'", "initial = '1 kWh'\ntrips = []"),
+        &values,
+    );
+
+    assert_eq!(numbers(&study, "variants", "bill"), [0.6; 2]);
+    let warnings = study.assess().expect("assessed").warnings();
+    assert!(warnings.concat().contains("makes a battery a car"));
+}
+
 const TRIP: &str = "trips = [{ from = '10:30', until = '10:45', days = 'mon', energy = '1 kWh' }]\n";
 
 #[test]
@@ -181,6 +213,10 @@ fn impossible_batteries_are_refused() {
         (good.replace("a*", "c*"), &["line 14", "no member matches"]),
         (good.replace("own-use", "best"), &["line 18", "own-bill"]),
         (good.clone() + "feeds_back = true", &["add `trips`"]),
+        (
+            good.clone() + "initial = '3 kWh'",
+            &["at most the `capacity` of 2000 Wh"],
+        ),
         (car.replace("10:30", "10:20"), &["line 19", "quarter-hour"]),
         (car.replace("energy", "buy"), &["a trip has no `buy`"]),
         (

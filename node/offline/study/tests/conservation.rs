@@ -110,15 +110,20 @@ impl Random {
         let block = |number: u16| {
             let members = self.pick(&["'*'", "'a'", "'b', 'c'"]);
             let control = self.pick(&["own-use", "own-bill", "community"]);
-            let car = self.pick(&["", "", "feeds_back = true", "feeds_back = false"]);
+            let key = self.pick(&[
+                "",
+                "initial = '600 Wh'",
+                "feeds_back = true",
+                "feeds_back = false",
+            ]);
             let trips = "trips = [{ from = '15:00', until = '19:30', energy = '700 Wh', needs = '900 Wh' }]";
             format!(
                 "[[battery]]\nname = 'b{number}'\nmembers = [{members}]\ncapacity = '{} Wh'\npower = '{} W'\nefficiency = '{} %'\n\
-                 control = '{control}'\n{car}\n{}\n",
+                 control = '{control}'\n{key}\n{}\n",
                 1_000 + self.below(3_000),
                 500 + self.below(3_000),
                 70 + self.below(31),
-                if car.is_empty() { "" } else { trips }
+                if key.starts_with("feeds_back") { trips } else { "" }
             )
         };
         (0..3).map(block).collect()

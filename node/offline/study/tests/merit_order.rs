@@ -37,6 +37,18 @@ fn delivered(terms: &str) -> Vec<Vec<i64>> {
 }
 
 #[test]
+fn flows_name_their_agreements() {
+    let terms = ppa("AC", "priority = 2") + &ppa("AD", "") + &ppa("BC", "at_most = '30 Wh'");
+    let study = try_run(&terms).expect("it runs");
+
+    let names = folder::column(&study, "flows", "ppa");
+    let energies = folder::column(&study, "flows", "energy_wh");
+    let named = names.iter().zip(&energies).filter(|(name, _)| !name.is_empty());
+    let named = Vec::from_iter(named.map(|(name, energy)| format!("{name} {energy}")));
+    assert_eq!(named, ["AD 400", "BC 120"]);
+}
+
+#[test]
 fn variants_and_sweeps_set_the_priority_whose_default_is_one() {
     let both = ppa("AC", "") + &ppa("AD", "");
     let variant = "[[variant]]\nname = 'v'\nppa = [{ name = 'AC', priority = 2 }]";

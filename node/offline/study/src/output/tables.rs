@@ -269,64 +269,91 @@ fn quarters(study: &Study, variant: &Variant, outcome: &Outcome) -> Columns {
     ]
 }
 
+/// A row of `flows`.
+struct Flow<'a> {
+    variant: &'a str,
+    from: &'a str,
+    to: &'a str,
+    energy: i64,
+    value: i64,
+    /// Empty unless the row is that of an agreement with a name.
+    ppa: &'a str,
+}
+
 /// Energy and money between parties over the whole study.
 fn flows(study: &Study) -> Columns {
-    const GRID: &str = "grid";
-    const POOL: &str = "community";
-    let mut rows: Vec<(&str, &str, &str, i64, i64)> = Vec::new();
+    let mut rows = Vec::new();
     for (variant, outcome) in &study.variants {
-        let community = &variant.community;
-        let mut by_agreement = vec![(0, 0, 0, 0); community.member.len()];
-        let agreements = community
-            .ppa
-            .iter()
-            .zip(&outcome.agreements)
-            .filter_map(|(ppa, traded)| {
-                let parties = community
-                    .member_index(&ppa.seller)
-                    .zip(community.member_index(&ppa.buyer));
-                Some((parties?, *traded))
-            });
-        for ((seller, buyer), traded) in agreements.chain(used_trades::by_pair(community)) {
-            let [from, to] = [seller, buyer].map(|member| &community.member[member].name);
-            rows.push((&variant.name, from, to, traded.energy, traded.value));
-            by_agreement[seller].0 += traded.energy;
-            by_agreement[seller].1 += traded.value;
-            by_agreement[buyer].2 += traded.energy;
-            by_agreement[buyer].3 += traded.value;
-        }
-        for ((member, account), ppas) in community.member.iter().zip(&outcome.accounts).zip(by_agreement) {
-            rows.push((
-                &variant.name,
-                &member.name,
-                POOL,
-                account.sold - ppas.0,
-                account.received - ppas.1,
-            ));
-            rows.push((
-                &variant.name,
-                POOL,
-                &member.name,
-                account.bought - ppas.2,
-                account.paid - ppas.3,
-            ));
-            rows.push((&variant.name, GRID, &member.name, account.from_grid, 0));
-            rows.push((&variant.name, &member.name, GRID, account.to_grid, 0));
-        }
-        // Under pay-as-bid, buyers pay more than sellers get.
-        let all = sum(&outcome.accounts);
-        rows.push((&variant.name, "market", POOL, 0, all.paid - all.received));
+        rows.extend(variant_flows(variant, outcome));
     }
-    rows.retain(|(.., energy, value)| *energy != 0 || *value != 0);
-    let text = |of: fn(&(&str, &str, &str, i64, i64)) -> String| Column::Text(rows.iter().map(of).collect());
+    rows.retain(|row| row.energy != 0 || row.value != 0);
+
+    let text = |of: fn(&Flow) -> String| Column::Text(rows.iter().map(of).collect());
     vec![
-        ("variant", text(|row| row.0.to_owned())),
-        ("from", text(|row| row.1.to_owned())),
-        ("to", text(|row| row.2.to_owned())),
-        ("energy_wh", Column::Whole(rows.iter().map(|row| row.3).collect())),
+        ("variant", text(|row| row.variant.to_owned())),
+        ("from", text(|row| row.from.to_owned())),
+        ("to", text(|row| row.to.to_owned())),
+        (
+            "energy_wh",
+            Column::Whole(rows.iter().map(|row| row.energy).collect()),
+        ),
         (
             "paid_between_members",
-            Column::Real(rows.iter().map(|row| money(row.4)).collect()),
+            Column::Real(rows.iter().map(|row| money(row.value)).collect()),
         ),
+        ("ppa", text(|row| row.ppa.to_owned())),
     ]
+}
+
+fn variant_flows<'a>(variant: &'a Variant, outcome: &Outcome) -> Vec<Flow<'a>> {
+    const GRID: &str = "grid";
+    const POOL: &str = "community";
+    let community = &variant.community;
+    let flow = |from: &'a str, to: &'a str, energy, value| Flow {
+        variant: &variant.name,
+        from,
+        to,
+        energy,
+        value,
+        ppa: "",
+    };
+
+    let agreements = community.ppa.iter().zip(&outcome.agreements).enumerate();
+    let agreements = agreements.filter_map(|(index, (ppa, traded))| {
+        let parties = community
+            .member_index(&ppa.seller)
+            .zip(community.member_index(&ppa.buyer));
+        let name = community.model.ppa.get(index).and_then(|ppa| ppa.name.as_deref());
+        Some((parties?, *traded, name.unwrap_or_default()))
+    });
+    let trades = used_trades::by_pair(community)
+        .into_iter()
+        .map(|(parties, traded)| (parties, traded, ""));
+
+    // What remains of the accounts after these bilateral flows has passed through the pool.
+    let mut accounts = outcome.accounts.clone();
+    let mut rows = Vec::new();
+    for ((seller, buyer), traded, ppa) in agreements.chain(trades) {
+        let [from, to] = [seller, buyer].map(|member| &community.member[member].name);
+        rows.push(Flow {
+            ppa,
+            ..flow(from, to, traded.energy, traded.value)
+        });
+        accounts[seller].sold -= traded.energy;
+        accounts[seller].received -= traded.value;
+        accounts[buyer].bought -= traded.energy;
+        accounts[buyer].paid -= traded.value;
+    }
+
+    for (member, account) in community.member.iter().zip(&accounts) {
+        rows.push(flow(&member.name, POOL, account.sold, account.received));
+        rows.push(flow(POOL, &member.name, account.bought, account.paid));
+        rows.push(flow(GRID, &member.name, account.from_grid, 0));
+        rows.push(flow(&member.name, GRID, account.to_grid, 0));
+    }
+
+    // Under pay-as-bid, buyers pay more than sellers get.
+    let all = sum(&outcome.accounts);
+    rows.push(flow("market", POOL, 0, all.paid - all.received));
+    rows
 }

@@ -15,7 +15,7 @@ use super::period::Times;
 use super::timed::Conditions;
 use crate::CommunityError;
 use crate::input::limits;
-use crate::input::quantity::{Share, WattHours};
+use crate::input::quantity::{Share, WHOLE, WattHours};
 
 /// A `[[battery]]` block. Each member that it names has one such battery.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -170,7 +170,12 @@ impl BatteryBlock {
             .map_or(largest_need.min(self.capacity.0), |initial| initial.0)
     }
 
-    /// Returns the battery without its trips.
+    /// Returns the watt-hours that a stationary battery has delivered from its initial charge, if it ends with `stored`.
+    pub(crate) fn initial_delivery(&self, stored: i64) -> i64 {
+        (self.initial_charge() - stored).max(0) * i64::from(self.efficiency.0) / WHOLE
+    }
+
+    /// Returns the battery without its trips and its initial charge.
     pub(crate) fn stationary(&self) -> Result<Battery, CommunityError> {
         let reason = "`efficiency` must be from 1 % to 100 %, `capacity` at most 1000 MWh, and `power` at most 4000 MW";
         Battery::new(self.capacity.0, self.power / 4, self.efficiency.0.into())
@@ -197,11 +202,11 @@ impl BatteryBlock {
                 return Err(CommunityError::about(pattern, message));
             }
         }
-        let is_for_cars =
-            self.initial.is_some() || self.feeds_back.is_some() || self.control == Control::OnArrival;
+
+        let is_for_cars = self.feeds_back.is_some() || self.control == Control::OnArrival;
         match &self.trips {
             None if is_for_cars => Err(self.error(
-                "`initial`, `feeds_back` and \"on-arrival\" are for cars; remove that, or add `trips`",
+                "`feeds_back` and \"on-arrival\" are for cars; remove that from a home battery, or add `trips` if this is a car",
             )),
             Some(trips) if trips.len() > limits::TRIPS => {
                 Err(self.error(format!("`trips` has at most {} entries", limits::TRIPS)))

@@ -212,6 +212,7 @@ impl Plan {
         let (mut variant, mut members, mut quarters) = (Sums::new(1), Sums::new(count), Sums::new(steps));
         details.car_use = vec![0; count];
         details.car_charge = vec![0; count];
+        details.initial_delivery = vec![0; count];
         for unit in &self.units {
             let mut total = [0; 3];
             for step in 0..steps {
@@ -224,11 +225,16 @@ impl Plan {
             if blocks[unit.block].trips.is_some() {
                 details.car_use[unit.member] += total[0] - total[1];
                 details.car_charge[unit.member] += total[2] - blocks[unit.block].initial_charge();
+            } else {
+                details.initial_delivery[unit.member] +=
+                    blocks[unit.block].initial_delivery(total[2]).min(total[1]);
             }
         }
+
         details.variant.extend(variant.columns());
         details.members.extend(members.columns());
         details.quarters.extend(quarters.columns());
+
         let mut note = |text: &str| details.notes.push(text.to_owned());
         note(
             "The baseline has no stationary batteries, and its cars charge on arrival; savings don't include the cost of batteries",
@@ -249,6 +255,12 @@ impl Plan {
         {
             note("What stationary batteries hold at the end (`stored_wh`) is no part of the savings");
         }
+        let mut installed = self.units.iter().map(|unit| &blocks[unit.block]);
+        if installed.any(|block| block.trips.is_none() && block.initial_charge() > 0) {
+            note(
+                "Savings and CO2 include the energy that stationary batteries hold at the start (`initial`), which costs nothing and is nobody's production",
+            );
+        }
         if self.is_joint && !self.has_lines() {
             note(
                 "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
@@ -256,6 +268,14 @@ impl Plan {
             );
             let gap = self.gap.map(|gap| gap as f64 / 1e6);
             details.variant.push(("battery_gap", Column::Real(vec![gap])));
+        }
+
+        if blocks
+            .iter()
+            .any(|block| block.trips.as_ref().is_some_and(Vec::is_empty))
+        {
+            let warning = "`trips = []` makes a battery a car, which the baseline charges too; remove that from a home battery";
+            details.warnings.push(warning.to_owned());
         }
         if !self.is_joint && blocks.iter().any(|block| block.serves_community()) && self.unserved() > 0 {
             let warning = "nobody trades, so batteries with the control `community` act as under `own-bill`, and don't plan for the lines; \

@@ -17,10 +17,17 @@ pub(super) fn battery(
     clock: &Clock,
 ) -> Result<Battery, CommunityError> {
     let battery = block.stationary()?;
-    let Some(entries) = &block.trips else {
-        return Ok(battery);
-    };
     let initial = block.initial_charge();
+    let Some(entries) = &block.trips else {
+        // In the model, a car that never leaves and may feed back is a stationary battery.
+        return battery.into_car(initial, &[], true).map_err(|_| {
+            block.error(format!(
+                "`initial` is {initial} Wh, but must be at most the `capacity` of {} Wh",
+                block.capacity.0
+            ))
+        });
+    };
+
     let mut trips = trips(entries, timeline, clock);
     let invalid = |error| block.error(describe(&error, timeline.epochs.start, clock));
     let car = |trips: &[Trip]| {
