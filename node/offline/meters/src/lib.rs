@@ -45,6 +45,8 @@ pub use base::energy::{EPOCH_SECONDS, Flow, Unit};
 pub use base::error::{Error, Problem};
 pub use base::number::DecimalMark;
 pub use base::timestamp::{DateOrder, IntervalLabel};
+#[doc(hidden)]
+pub use base::zone::iana_zone;
 pub use community::DailyProfile;
 #[doc(hidden)]
 pub use compat::*;

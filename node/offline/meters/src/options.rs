@@ -13,7 +13,7 @@ use crate::base::timestamp::{DateOrder, IntervalLabel};
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
-    /// The clock of stamps without an offset: `Europe/Vienna`, `UTC`.
+    /// The clock of stamps without an offset: `Europe/Vienna`, `UTC`, `UTC-6`.
     pub time_zone: Option<String>,
     /// The clock of stamps that nothing in the file tells, where `time_zone` is not given.
     #[serde(skip)]
@@ -36,7 +36,7 @@ pub struct Options {
     pub meter: Option<String>,
     /// Kilowatts that shares of a peak are of.
     pub peak_kw: Option<String>,
-    /// The first day of a profile that has only times: `2026-05-12`.
+    /// The first day of a profile that has no dates or no years: `2026-05-12`.
     pub first_day: Option<String>,
     /// Columns by their heading. A key with `*` is a pattern: `*` stands for any text, and case is ignored.
     #[serde(deserialize_with = "entries")]

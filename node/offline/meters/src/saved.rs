@@ -46,6 +46,8 @@ pub struct Layout {
     pub(crate) inverted: BTreeSet<String>,
     /// Which way the negative numbers flowed, by the key in `columns`.
     pub(crate) negative: BTreeMap<String, Flow>,
+    /// Whether tables without times of day are left out, because they may sum up the other files of an archive.
+    pub(crate) skips_days: bool,
     /// Whether the file is read only to find its open points for a draft.
     pub(crate) is_drafting: bool,
     /// Whether a draft has made up a unit, so that any number may be a power.

@@ -343,7 +343,7 @@ fn the_communitys_zone_is_an_assumption_that_strict_reading_accepts() {
         &layout,
     );
     read.expect("accepted")
-        .assert_notes("stated: times are those of Asia/Tokyo");
+        .assert_notes("from your settings: times are those of Asia/Tokyo");
 }
 
 #[test]

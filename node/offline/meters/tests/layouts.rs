@@ -150,7 +150,7 @@ fn an_hour_that_was_left_out_has_nothing() {
     let (_, summary) = read(text.replace(";0\n", ";0,3\n").as_bytes(), layout);
     let problem = summary.expect("it can be read").problems.remove(0);
     assert!(
-        problem.line == 3 && problem.reason.contains("as UTC?"),
+        problem.line == 3 && problem.reason.contains("--time-zone UTC+1"),
         "{problem}"
     );
 }

@@ -26,3 +26,4 @@ mod strict;
 mod suggested;
 mod support;
 mod times;
+mod years;

@@ -63,7 +63,8 @@ pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
         ) {
             Ok(sure) => assert_eq!(
                 (sure.flows(true), read.summary.guesses().count()),
-                (read.flows(true), 0),
+                // A value in the skipped hour is only warned of.
+                (read.flows(true), usize::from(sure.summary.may_lack_summer_time())),
                 "{start}"
             ),
             Err(draft) => assert!(

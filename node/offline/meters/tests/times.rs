@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::support::{JUNE, Read, answer, load, question, read, read_or_draft, save, try_read};
+use crate::support::{JUNE, Read, answer, load, question, read, read_by, read_or_draft, save, try_read};
 
 const BERLIN: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
 const START: i64 = JUNE.cast_signed() * 900;
@@ -205,5 +205,65 @@ fn a_saved_layout_keeps_its_times_unless_the_file_proves_them_wrong() {
             finding.contains("Europe/Berlin, contradicts timestamp"),
             "{finding}"
         );
+    }
+}
+
+#[test]
+fn a_stated_zone_wins_over_that_of_a_date_but_not_of_a_time() {
+    let bare = table("date;time", START, HOUR, |at| local(at, "%FT00:00:00Z;%T"));
+    let spans = table("date;start;end", START, HOUR, |at| {
+        local(at, "%FT00:00:00Z;%R;") + &local(at + HOUR, "%R")
+    });
+    let exact = table("date;time", START, HOUR, |at| utc(at, "%FT00:00:00Z;%TZ"));
+    for file in [&bare, &spans, &exact] {
+        assert_placed(&read("a.csv", file.as_bytes(), STARTS), START, HOUR);
+    }
+
+    let mut layout = meters::Layout::default();
+    assert_placed(
+        &read_by("a.csv", bare.as_bytes(), &layout).expect("a table"),
+        START + 2 * HOUR,
+        HOUR,
+    );
+    layout.options.usual_zone = Some("Europe/Berlin".to_owned());
+    assert_placed(
+        &read_by("a.csv", bare.as_bytes(), &layout).expect("a table"),
+        START,
+        HOUR,
+    );
+}
+
+#[test]
+fn an_offset_is_a_zone() {
+    let file = table("start", START, HOUR, |at| utc(at, "%F %R")).replace("Consumption", "drawn");
+    let read_in = |zone: &str| {
+        try_read(
+            "a.csv",
+            file.as_bytes(),
+            &format!("no_guess = true\ntime_zone = '{zone}'"),
+        )
+    };
+
+    for hours in -12..=14 {
+        for zone in [
+            format!("UTC{hours:+}"),
+            format!("{hours:+03}:00"),
+            format!("gmt {hours:+03}00"),
+        ] {
+            assert_placed(&read_in(&zone).expect(&zone), START - hours * HOUR, HOUR);
+        }
+    }
+    for zone in [
+        "UTC6",
+        "UTC+",
+        "UTC+15",
+        "-13",
+        "+01:07",
+        "UTC+5.5",
+        "+1h",
+        "+100",
+        "UTC+\u{e9}",
+    ] {
+        assert!(read_in(zone).is_err(), "{zone}");
     }
 }

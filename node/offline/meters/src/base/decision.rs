@@ -20,6 +20,16 @@ pub enum Reason {
 }
 
 impl Reason {
+    /// How a report introduces the decisions that have this reason.
+    pub(crate) fn source(self) -> &'static str {
+        match self {
+            Self::Stated => "from your settings",
+            Self::Known => "from the file's headings or format",
+            Self::Proved => "evident from the rows",
+            Self::Guessed => "guessed",
+        }
+    }
+
     /// This reason if its condition holds, and otherwise a guess.
     pub(crate) fn only_if(self, holds: bool) -> Self {
         if holds { self } else { Self::Guessed }

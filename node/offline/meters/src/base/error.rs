@@ -22,7 +22,7 @@ pub enum Error {
     NoFeed,
     /// A table's rows are whole days.
     #[error(
-        "line {0}: the table has days, but no times: values of an hour or less are needed. If it has times, state their `time_format` in a layout"
+        "line {0}: the table has days, but no times. To spread its energy over the days as estimates, state the `time_format` of its dates, such as \"%Y-%m-%d\". If it has times, state a `time_format` that includes them"
     )]
     OnlyDays(u64),
     /// A layout names a column that no table of the file has.

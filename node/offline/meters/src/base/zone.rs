@@ -1,13 +1,47 @@
-//! Infers a file's time zone from its language and its meter ids.
+//! Looks up time zones, and infers a file's zone from its language and its meter ids.
 
 use jiff::tz::{Offset, TimeZone};
 
 use crate::base::timestamp::ParsedTime;
 
-/// The zone that a summary names: `Europe/Vienna`, or a fixed offset as `UTC+10`.
+/// The zone that a layout or a summary names: `Europe/Vienna`, or a fixed offset such as `UTC+10`.
 pub(crate) fn named(name: &str) -> Option<TimeZone> {
-    let fixed = || Offset::from_hours(name.strip_prefix("UTC")?.parse().ok()?).ok();
-    TimeZone::get(name).ok().or_else(|| fixed().map(TimeZone::fixed))
+    let known = TimeZone::get(&iana_zone(name)).ok();
+    known.or_else(|| fixed_offset(name).map(TimeZone::fixed))
+}
+
+/// Translates an offset of whole hours to its IANA zone, whose sign is the opposite: `UTC-6` is `Etc/GMT+6`. Other names stay.
+pub fn iana_zone(name: &str) -> String {
+    match fixed_offset(name).map(Offset::seconds) {
+        Some(seconds) if seconds % 3_600 == 0 => format!("Etc/GMT{:+}", -seconds / 3_600),
+        _ => name.to_owned(),
+    }
+}
+
+/// Parses `UTC-6`, `GMT+1`, `+01:00` or `-0330`.
+fn fixed_offset(name: &str) -> Option<Offset> {
+    let name = name.to_ascii_uppercase();
+    let number = name
+        .strip_prefix("UTC")
+        .or(name.strip_prefix("GMT"))
+        .unwrap_or(&name)
+        .trim();
+    if !number.starts_with(['+', '-', '\u{2212}']) {
+        return None;
+    }
+
+    let offset = ParsedTime::parse(&format!("00:00:00{number}"), None)?.offset?;
+    let is_in_use = (-12 * 3_600..=14 * 3_600).contains(&offset.seconds()) && offset.seconds() % 900 == 0;
+    is_in_use.then_some(offset)
+}
+
+/// The name of the zone that is always so many seconds ahead of UTC: `UTC-6`, `UTC+9:30`.
+pub(crate) fn of_offset(seconds: i64) -> String {
+    let hours = seconds / 3_600;
+    match seconds.abs() / 60 % 60 {
+        0 => format!("UTC{hours:+}"),
+        minutes => format!("UTC{hours:+}:{minutes:02}"),
+    }
 }
 
 /// Words of languages whose countries keep one time. All but Portugal's keep the same.

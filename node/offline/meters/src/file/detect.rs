@@ -46,7 +46,7 @@ impl Standard {
         name: &str,
         out: &mut Channels<'_>,
     ) -> Result<bool, Error> {
-        out.report.settle(Reason::Known, "standard format");
+        out.report.settle(Reason::Known, "all that its standard defines");
         match self {
             Self::Mscons => mscons::read(BufReader::new(input), name, out)?,
             Self::Nem12 => nem12::read(input, out)?,
@@ -66,7 +66,7 @@ pub(crate) fn read_table(
     report: &mut Report,
 ) -> Result<(), Error> {
     let rows = match &layout.time_format {
-        Some(format) => time_format::apply(rows, format),
+        Some(format) => time_format::apply(rows, format, layout.options.first_day.as_deref())?,
         None => rows,
     };
     let mut into = Collector::new(sink);

@@ -72,6 +72,15 @@ pub(crate) fn read_into(
 ) -> Result<(), Error> {
     report.series_period.clone_from(&layout.series_period);
     let result = read_format(name, input, layout, sink, report);
+
+    // A draft has nothing to ask about a mere warning.
+    if !layout.is_drafting
+        && let Some(skipped) = report.summer_time.doubt().cloned()
+    {
+        skipped.explain(&mut report.problems, layout.syntax);
+        report.decide(skipped.warning());
+    }
+
     report.weigh_guesses(&layout.accepted);
     result
 }

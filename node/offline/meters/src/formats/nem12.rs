@@ -10,6 +10,7 @@ use crate::base::error::Error;
 use crate::base::number::Decimal;
 use crate::base::timestamp::{Moment, ParsedTime};
 use crate::base::unit::unit;
+use crate::base::zone;
 use crate::formats::channels::{Channel, Channels, Direction, Raw};
 use crate::input::csv::{Row, Rows};
 
@@ -84,6 +85,7 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
     let given = out.options.time_zone.as_deref();
     let hours = match given.or(out.options.usual_zone.as_deref()) {
         Some("Australia/Perth") => WESTERN,
+        Some(name) if zone::iana_zone(name) == "Etc/GMT-8" => WESTERN,
         _ => MARKET,
     };
     let is_settled = given.is_some() || hours == WESTERN;

@@ -91,6 +91,7 @@ const IMPORTED: &[&str] = &[
     "import",
     "imported",
     "purchased",
+    "drawn",
     "delivered",
     "prelievo",
     "prelevata",

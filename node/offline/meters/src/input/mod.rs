@@ -4,5 +4,6 @@ pub(crate) mod csv;
 pub(crate) mod edifact;
 pub(crate) mod sheet;
 pub(crate) mod time_format;
+mod typical_year;
 pub(crate) mod xml;
 pub(crate) mod zip;

@@ -2,27 +2,65 @@
 
 use std::ops::Range;
 
+use jiff::Timestamp;
+use jiff::civil::Date;
 use jiff::fmt::strtime;
 
+use crate::base::advice::Advice;
+use crate::base::decision::Key;
 use crate::base::error::Error;
 use crate::base::number::is_number;
 use crate::base::text::plain_spaces;
 use crate::input::csv::{Row, Rows};
+use crate::input::typical_year::TypicalYear;
 
-pub(crate) fn apply<'a>(mut rows: Rows<'a>, format: &str) -> Rows<'a> {
+/// Whether a format has no time of day.
+pub(crate) fn is_date(format: &str) -> bool {
+    strtime::format(format, Date::constant(2026, 1, 1)).is_ok()
+}
+
+/// The year for a format that has a month and a day, but no year.
+fn typical_year(format: &str, first_day: Option<&str>) -> Result<Option<TypicalYear>, Error> {
+    let example =
+        strtime::format(format, Timestamp::UNIX_EPOCH).and_then(|text| strtime::parse(format, text));
+    let lacks_year =
+        example.is_ok_and(|time| time.year().is_none() && time.month().and(time.day()).is_some());
+    if !lacks_year {
+        return Ok(None);
+    }
+
+    let finding = match first_day.map(|day| (day, day.parse())) {
+        Some((_, Ok(day))) => return Ok(Some(TypicalYear::new(day))),
+        Some((day, Err(_))) => format!("the first day {day:?} is not a date"),
+        None => format!("the time format {format:?} has no year"),
+    };
+    Err(Error::ask(
+        Key::FirstDay,
+        finding,
+        Advice::example(Key::FirstDay, "2025-01-01"),
+    ))
+}
+
+pub(crate) fn apply<'a>(
+    mut rows: Rows<'a>,
+    format: &str,
+    first_day: Option<&str>,
+) -> Result<Rows<'a>, Error> {
     let mut format = Format {
         text: plain_spaces(format).into_owned(),
         places: Vec::new(),
         has_matched: false,
+        year: typical_year(format, first_day)?,
     };
-    Rows::new(std::iter::from_fn(move || match rows.next() {
+
+    Ok(Rows::new(std::iter::from_fn(move || match rows.next() {
         Ok(Some(mut row)) => Some(format.rewrite(&mut row).map(|()| row)),
         Ok(None) if !format.has_matched => Some(Err(Error::Unreadable(format!(
             "no cell has the time format {:?}; for example, \"%d/%m/%Y %I %p\" reads 15/06/2026 1 PM",
             format.text
         )))),
         other => other.transpose(),
-    }))
+    })))
 }
 
 struct Format {
@@ -30,6 +68,8 @@ struct Format {
     /// The cells of each time in the last row.
     places: Vec<Range<usize>>,
     has_matched: bool,
+    /// Present if the format has no year.
+    year: Option<TypicalYear>,
 }
 
 impl Format {
@@ -54,7 +94,14 @@ impl Format {
                 times
             }
         };
-        for (place, [date, time]) in self.places.iter().zip(times) {
+
+        for (column, (place, [mut date, time])) in self.places.iter().zip(times).enumerate() {
+            if let Some(year) = &mut self.year
+                && let Ok(day) = date.parse()
+            {
+                date = year.follow(column, day, &time).to_string();
+            }
+
             self.has_matched = true;
             match &mut row.cells[place.clone()] {
                 [first, second] => (*first, *second) = (date, time),
@@ -83,9 +130,18 @@ impl Format {
                 && text.trim().starts_with(|c: char| c.is_ascii_digit())
                 && self.parse(cells).is_none()
             {
+                // 29 February has the format, but not every year has that day.
+                let year = self
+                    .year
+                    .as_ref()
+                    .map(|year| format!(", in the year from {}", year.first_day));
                 return Err(Error::broken(
                     row.line,
-                    format!("{text:?} is not a valid time in the format {:?}", self.text),
+                    format!(
+                        "{text:?} is not a valid time in the format {:?}{}",
+                        self.text,
+                        year.unwrap_or_default()
+                    ),
                 ));
             }
         }
@@ -129,12 +185,18 @@ impl Format {
                 parse(&format!("{}23{}", &text[..at], &text[at + 2..])).filter(|time| time.hour() == Some(23))
             })
         };
-        let (parsed, later) = parse(&text)
+        let (mut parsed, later) = parse(&text)
             .map(|time| (time, 0))
             .or_else(|| Some((end_of_day()?, 1)))?;
         if let Some(moment) = parsed.timestamp() {
             return Some(["%F", "%TZ"].map(|part| moment.strftime(part).to_string()));
         }
+        if let Some(year) = &self.year {
+            parsed
+                .set_year(Some(year.year_of(parsed.month()?, parsed.day()?)))
+                .ok()?;
+        }
+
         let has_date = parsed.year().or(parsed.iso_week_year()).is_some() || parsed.day().is_some();
         let date = if has_date {
             parsed.to_date().ok()?.to_string()

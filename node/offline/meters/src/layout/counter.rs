@@ -198,7 +198,7 @@ impl Evidence<'_, '_> {
                     } else {
                         reason
                     },
-                    "counter or amounts",
+                    "whether the numbers are counter readings",
                 );
             }
             counters.others |= is_counter;

@@ -91,12 +91,7 @@ impl Stamps {
     pub(super) fn read(table: &Candidate<'_>, when: &TimeColumns, order: Option<DateOrder>) -> Self {
         let at = match when {
             TimeColumns::Between(at, _) | TimeColumns::One(at, _) => *at,
-            TimeColumns::Hour { .. } | TimeColumns::Day { .. } => TimeCell {
-                date: when.date(),
-                time: None,
-                is_end: false,
-                midnight_ends_day: false,
-            },
+            TimeColumns::Hour { .. } | TimeColumns::Day { .. } => TimeCell::new(table, when.date(), None),
         };
         let rows = &table.sample.rows;
         // An unknown length is a question later.
@@ -126,6 +121,10 @@ impl Stamps {
         let direction: i64 = times.windows(2).map(|pair| (pair[1] - pair[0]).signum()).sum();
         let distinct: BTreeSet<i64> = times.iter().copied().collect();
         let steps = count(distinct.iter().zip(distinct.iter().skip(1)).map(|(a, b)| b - a));
+
+        let written = || all.iter().flatten().map(|(_, _, written)| written);
+        let has_times = at.time.is_some() || table.written(at.date).is_none_or(|cell| cell.seconds.is_some());
+        let default_step = if has_times { 900 } else { DAY };
         let step = match (when, table.options.step_minutes) {
             (TimeColumns::Hour { .. }, _) => period,
             (TimeColumns::Day { times, .. }, _) => times.step,
@@ -149,12 +148,12 @@ impl Stamps {
                     .filter(|length| *length > 0);
                 match (usual(&count(lengths.map(whole))), usual(&steps)) {
                     (Some(length), Some(step)) if length < DAY - 3_600 => length.min(step),
-                    (length, step) => length.or(step).unwrap_or(900),
+                    (length, step) => length.or(step).unwrap_or(default_step),
                 }
             }
-            (TimeColumns::One(..), None) => usual(&steps).unwrap_or(900),
+            (TimeColumns::One(..), None) => usual(&steps).unwrap_or(default_step),
         };
-        let written = || all.iter().flatten().map(|(_, _, written)| written);
+
         Self {
             local: written().any(|written| written.offset.is_none()),
             step,

@@ -33,7 +33,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
@@ -41,6 +40,7 @@ use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, starts_with_digit};
 pub(crate) use crate::base::step::{STEPS, stated_step, step_in};
 use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
+use crate::base::zone;
 use crate::counters::CounterOptions;
 use crate::input::csv::Row;
 use crate::output::outline::Outline;
@@ -549,11 +549,11 @@ impl Layout {
             title,
             &mut notes,
         )?;
-        let clock = TimeZone::get(&zone).map(LocalTime::new).map_err(|_| {
+        let clock = zone::named(&zone).map(LocalTime::new).ok_or_else(|| {
             Error::ask(
                 Key::Zone,
                 format!("unknown time zone {zone:?}"),
-                Advice::choices(Key::Zone),
+                Advice::choices(Key::Zone).then(" or ", Advice::set(Key::Zone, "UTC-6")),
             )
         })?;
         reasons::other_times::review(

@@ -12,6 +12,7 @@ pub(crate) mod report;
 pub(crate) mod rounding;
 pub(crate) mod saved_layout;
 pub(crate) mod summary;
+pub(crate) mod summer_time;
 
 use std::sync::Arc;
 

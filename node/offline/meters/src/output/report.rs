@@ -10,6 +10,7 @@ use crate::counters::ends::CounterEnds;
 use crate::output::issued::Issued;
 use crate::output::outline::Outline;
 use crate::output::summary::Summary;
+use crate::output::summer_time::SummerTime;
 use crate::saved::SavedTable;
 
 /// The full result of reading a file. It dereferences to its [`Summary`], and is displayed as that.
@@ -33,6 +34,7 @@ pub struct Report {
     pub(crate) short_gaps: Option<(u64, u64)>,
     /// The first inferred change of step in power: its line, and the guess.
     pub(crate) step_question: Option<(u64, Assumption)>,
+    pub(crate) summer_time: SummerTime,
     pub(crate) tables: Vec<SavedTable>,
     pub(crate) counter_ends: CounterEnds,
     /// The topics of the routine decisions, by their reason.
@@ -96,6 +98,12 @@ impl Report {
         std::mem::take(&mut self.counter_ends).trimmed()
     }
 
+    /// Whether the file seems to keep standard time all year, unlike the zone in which it was read.
+    #[doc(hidden)]
+    pub fn may_lack_summer_time(&self) -> bool {
+        self.summer_time.doubt().is_some()
+    }
+
     pub(crate) fn problem(&mut self, problem: Problem) {
         self.bad_rows += 1;
         if self.problems.len() < Summary::MOST_PROBLEMS {
@@ -131,7 +139,7 @@ impl Report {
             skipped = Skipped::new(skipped.basis, "further data", "too much to list");
         }
         if !self.ignored.contains(&skipped.what) {
-            self.settle(skipped.basis, "omissions");
+            self.settle(skipped.basis, "what to leave out");
             self.ignored.push(skipped.what.clone());
             self.skipped.push(skipped);
         }
@@ -213,18 +221,20 @@ impl Report {
         let skipped = reasons
             .into_iter()
             .map(|(reason, names)| format!("not taken: {} ({reason})", names.join(", ")));
-        let settled = self
-            .settled
-            .iter()
-            .map(|(reason, topics)| format!("{reason}: {}", Vec::from_iter(topics.clone()).join(", ")));
-        let settled = settled.reduce(|line, more| format!("{line}; {more}"));
+        let settled = self.settled.iter().map(|(reason, topics)| {
+            format!(
+                "{}: {}",
+                reason.source(),
+                Vec::from_iter(topics.clone()).join(", ")
+            )
+        });
         let assumed = self.assumed.iter().map(|one| match one.reason {
             Reason::Guessed => format!(
                 "warning: assumed that {} (otherwise use {})",
                 one.with_stake(),
                 one.option
             ),
-            reason => format!("{reason}: {} (otherwise use {})", one.what, one.option),
+            reason => format!("{}: {} (otherwise use {})", reason.source(), one.what, one.option),
         });
         skipped
             .chain(settled)

@@ -70,6 +70,7 @@ impl fmt::Display for Summary {
             1_800 => f.write_str("half-hours")?,
             3_600 => f.write_str("hours")?,
             86_400 => f.write_str("days")?,
+            step if step % 86_400 == 0 => write!(f, "steps of {} days", step / 86_400)?,
             step if step % 60 == 0 => write!(f, "steps of {} minutes", step / 60)?,
             step => write!(f, "steps of {step} s")?,
         }

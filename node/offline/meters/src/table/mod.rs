@@ -4,6 +4,7 @@
 
 pub(crate) mod booking;
 mod broken_times;
+mod clock_change;
 mod day_columns;
 mod header;
 mod lookahead;

@@ -1,11 +1,13 @@
 //! The time of a value, and the interval that it stands for.
 
-use jiff::Timestamp;
 use jiff::civil::DateTime;
+use jiff::{Span, Timestamp};
 
 use crate::base::fast_path;
 use crate::base::timestamp::{IntervalLabel, Moment};
 use crate::layout::{Layout, TimeColumns};
+
+pub(super) const DAY: i64 = 86_400;
 
 /// When a value was, as its row says.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +54,8 @@ impl Stamp {
         };
         Some(match self {
             _ if !fast_path::is_enabled() => return None,
+            // Weeks and months differ in length.
+            Self::One(Moment::Local(_), _) if layout.step > DAY => return None,
             Self::From(start) => (start, start + layout.step),
             Self::Between(from, until) => {
                 let start = seconds(from)?;
@@ -149,11 +153,25 @@ pub(super) fn start_by_new_clock(from: Moment, until: Moment, layout: &Layout) -
     (1..=3_600).contains(&by_clock(start, until)).then_some(start)
 }
 
-/// The day of 23 to 25 hours that starts or ends at a local time.
-pub(super) fn calendar_day(local: DateTime, label: IntervalLabel, layout: &Layout) -> Option<(i64, i64)> {
+/// How long a value lasts in a table whose `step` is whole days. `to_neighbour` is the seconds to the row at its other end.
+pub(super) fn calendar_length(local: DateTime, step: i64, to_neighbour: Option<i64>) -> Option<Span> {
+    match to_neighbour {
+        Some(seconds) if (seconds - step).abs() <= step / 8 => Span::new().try_days(seconds / DAY).ok(),
+        _ if local.day() == 1 && (28..=31).contains(&(step / DAY)) => Some(Span::new().months(1)),
+        _ => Span::new().try_days(step / DAY).ok(),
+    }
+}
+
+/// The days of 23 to 25 hours that start or end at a local time.
+pub(super) fn calendar_span(
+    local: DateTime,
+    label: IntervalLabel,
+    length: Span,
+    layout: &Layout,
+) -> Option<(i64, i64)> {
     let (start, end) = match label {
-        IntervalLabel::Start => (local, local.tomorrow().ok()?),
-        IntervalLabel::End => (local.yesterday().ok()?, local),
+        IntervalLabel::Start => (local, local.checked_add(length).ok()?),
+        IntervalLabel::End => (local.checked_sub(length).ok()?, local),
     };
     layout
         .clock

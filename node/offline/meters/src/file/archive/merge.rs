@@ -13,7 +13,7 @@ use crate::output::report::Report;
 pub(super) struct Merge<'a> {
     sink: &'a mut dyn FnMut(Value),
     /// A single file needs no comparison, and no memory for it.
-    has_several: bool,
+    pub(super) has_several: bool,
     sources: Vec<String>,
     /// Each meter's number, and its source as long as it has only one.
     meters: BTreeMap<Arc<str>, (u32, Option<u32>)>,

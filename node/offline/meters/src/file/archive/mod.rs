@@ -2,6 +2,7 @@
 
 mod merge;
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -136,7 +137,12 @@ impl Reader<'_, '_> {
                 let report = &mut *self.channels.report;
                 let earlier = report.problems.len();
                 let mut sink = |value: &Value| self.merge.borrow_mut().add(source, value.clone());
-                detect::read_table(rows, name, self.layout, &mut sink, report)?;
+                let mut layout = Cow::Borrowed(self.layout);
+                if layout.time_format.is_some() {
+                    layout.to_mut().skips_days = self.merge.borrow().has_several;
+                }
+
+                detect::read_table(rows, name, &layout, &mut sink, report)?;
                 for problem in &mut report.problems[earlier..] {
                     problem.reason.insert_str(0, &format!("{path}: "));
                 }

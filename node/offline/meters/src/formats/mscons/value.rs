@@ -9,6 +9,7 @@ use crate::base::energy::Unit;
 use crate::base::error::Error;
 use crate::base::number::Decimal;
 use crate::base::timestamp::{LocalTime, Moment};
+use crate::base::zone;
 use crate::formats::channels::{Channel, ObisFields, Raw};
 
 impl Reader<'_, '_> {
@@ -189,8 +190,8 @@ impl Reader<'_, '_> {
             (Some(declared), _) => declared.clone(),
             (None, Some(name)) => {
                 self.out.report.zone.clone_from(name);
-                TimeZone::get(name)
-                    .map_err(|_| Error::ask(Key::Zone, format!("unknown time zone {name:?}"), zones()))?
+                zone::named(name)
+                    .ok_or_else(|| Error::ask(Key::Zone, format!("unknown time zone {name:?}"), zones()))?
             }
             (None, None) => {
                 "UTC".clone_into(&mut self.out.report.zone);

@@ -77,35 +77,35 @@ pub(super) fn record_routine(
     for (keys, topic, is_stated, otherwise) in [
         (
             &[Key::Zone][..],
-            "time zone",
+            "the time zone",
             user.time_zone.is_some(),
             Reason::Known,
         ),
         (
             &[Key::Stamp, Key::CountAt],
-            "start or end",
+            "whether a time starts or ends its interval",
             is_time_stated,
             Reason::Known,
         ),
         (
             &[Key::Dates],
-            "date order",
+            "the order of day and month",
             user.dates.is_some() || table.given.time_format.is_some(),
             Reason::Proved,
         ),
         (
             &[Key::Step, Key::Hold],
-            "step",
+            "the length of an interval",
             user.step_minutes.is_some() || table.given.hold == Some(true),
             of_step,
         ),
         (
             &[Key::Decimal],
-            "decimal mark",
+            "the decimal mark",
             user.decimal.is_some(),
             Reason::Proved,
         ),
-        (&[Key::Unit], "unit", has_units, Reason::Known),
+        (&[Key::Unit], "the unit", has_units, Reason::Known),
     ] {
         if !notes
             .assumed

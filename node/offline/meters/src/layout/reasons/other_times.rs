@@ -78,12 +78,7 @@ pub(in crate::layout) fn review(
         if !unused.contains(&other) {
             continue;
         }
-        let at = TimeCell {
-            date,
-            time,
-            is_end: false,
-            midnight_ends_day: false,
-        };
+        let at = TimeCell::new(table, date, time);
         let stamps = Stamps::read(table, &TimeColumns::One(at, IntervalLabel::Start), order);
         let relation = relation(table, (column, own), (other, &stamps), zone);
         if relation != Relation::Compatible {
@@ -105,7 +100,10 @@ pub(in crate::layout) fn review(
 
     let finding = match worst {
         Relation::WrongZone => {
-            let zone = zone.iana_name().unwrap_or("UTC");
+            let zone = zone
+                .iana_name()
+                .or(table.options.time_zone.as_deref())
+                .unwrap_or("UTC");
             format!("{name}, read in the time zone {zone}, contradicts {others}")
         }
         Relation::Unrelated if table.saved.is_none() => format!("{name} and {others} give different times"),

@@ -149,7 +149,7 @@ impl Review<'_, '_> {
                 own.is_part() && own.names_same_as(first) && !own.cuts_across(first)
             })
         {
-            notes.settle(Reason::Known, "sums");
+            notes.settle(Reason::Known, "which values add up");
             return Ok(());
         }
         // Members beside their total may have the same profile.

@@ -61,7 +61,7 @@ pub(super) fn review(
             .iter()
             .all(|one| one.is_part() && !one.cuts_across(&headings[0]))
         {
-            notes.settle(Reason::Known, "sums");
+            notes.settle(Reason::Known, "which values add up");
             continue;
         }
         let mut members: Vec<(&RowType, bool)> = sum.values().copied().collect();

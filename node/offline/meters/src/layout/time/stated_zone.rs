@@ -1,13 +1,12 @@
 //! The time zone that a table states: in the heading or cells of its times, in a column of its own, or in its title.
 
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
 
 use crate::base::advice::Advice;
 use crate::base::decision::{Key, Reason};
 use crate::base::error::Error;
 use crate::base::timestamp::ParsedTime;
-use crate::base::zone::Stated;
+use crate::base::zone::{self, Stated};
 use crate::layout::candidate::Candidate;
 use crate::layout::{Notes, TimeColumns, Title};
 use crate::output::report::Skipped;
@@ -45,7 +44,7 @@ pub(in crate::layout) fn find(
     // Each week of the year from the first row on.
     let first = table.times.iter().flatten().next().copied().unwrap_or(0);
     let offsets = |name: &str| -> Option<Vec<i32>> {
-        let zone = TimeZone::get(name).ok()?;
+        let zone = zone::named(name)?;
         (0..53)
             .map(|week| {
                 Some(
@@ -90,6 +89,6 @@ pub(in crate::layout) fn find(
     Err(Error::ask(
         Key::Zone,
         format!("line {}: {text} {problem}", table.line),
-        Advice::example(Key::Zone, "Etc/GMT-1").then(" or ", Advice::set(Key::Zone, "Europe/Vienna")),
+        Advice::example(Key::Zone, "UTC+1").then(" or ", Advice::set(Key::Zone, "Europe/Vienna")),
     ))
 }

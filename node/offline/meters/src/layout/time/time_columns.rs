@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use jiff::tz::Offset;
 
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
+use crate::input::time_format;
 use crate::layout::candidate::Candidate;
 use crate::layout::{day_rows, periods};
 use crate::options::{Column, Role};
@@ -18,9 +19,26 @@ pub(crate) struct TimeCell {
     pub(crate) is_end: bool,
     /// The file writes 24:00 as 00:00 of the same date.
     pub(crate) midnight_ends_day: bool,
+    /// The date's offset from UTC doesn't apply to the time beside it.
+    ignores_date_offset: bool,
 }
 
 impl TimeCell {
+    pub(in crate::layout) fn new(table: &Candidate<'_>, date: usize, time: Option<usize>) -> Self {
+        // R writes a spreadsheet's dates as midnight in UTC, whatever the zone of its times is.
+        let is_utc_midnight =
+            |written: ParsedTime| written.seconds == Some(0) && written.offset == Some(Offset::UTC);
+        let mut dates = table.cells(date).filter_map(|cell| ParsedTime::parse(cell, None));
+
+        Self {
+            date,
+            time,
+            is_end: false,
+            midnight_ends_day: false,
+            ignores_date_offset: time.is_some() && states_local_zone(table) && dates.all(is_utc_midnight),
+        }
+    }
+
     /// What the date's cell says, and the time's if it has one of its own.
     pub(crate) fn read(
         self,
@@ -40,10 +58,32 @@ impl TimeCell {
             }
         };
         match self.time.filter(|time| *time != self.date) {
-            Some(time) => Some((parse(self.date, false)?, Some(parse(time, self.is_end)?))),
+            Some(time) => {
+                let mut date = parse(self.date, false)?;
+                if self.ignores_date_offset {
+                    date.offset = None;
+                }
+                Some((date, Some(parse(time, self.is_end)?)))
+            }
             None => Some((parse(self.date, self.is_end)?, None)),
         }
     }
+}
+
+/// Whether the user has stated another zone than UTC. A community's zone says nothing about prices or saved tables.
+fn states_local_zone(table: &Candidate<'_>) -> bool {
+    let mut zone = table.user.time_zone.as_deref();
+    if !table.is_series && table.saved.is_none() {
+        zone = zone.or(table.user.usual_zone.as_deref());
+    }
+    zone.is_some_and(|zone| zone != "UTC")
+}
+
+/// Whether dates without times stand for their midnights. Otherwise the times may be in a column that wasn't recognised.
+fn reads_bare_dates(table: &Candidate<'_>) -> bool {
+    let given = table.given;
+    let is_left_out = given.skips_days || given.is_saved() && table.saved.is_none();
+    !is_left_out && given.time_format.as_deref().is_some_and(time_format::is_date)
 }
 
 /// How a table gives each value's time.
@@ -247,12 +287,13 @@ pub(in crate::layout) fn when(table: &Candidate<'_>, found: &Found) -> Option<Ti
             names: IntervalLabel::End,
         });
     }
-    let at = |date: usize, time: Option<usize>| TimeCell {
-        date,
-        time,
-        is_end: false,
-        midnight_ends_day: false,
-    };
+
+    if both.is_empty() && times.is_empty() && reads_bare_dates(table) {
+        both.clone_from(&dates);
+        both.sort_by_key(|(column, _)| (table.role(*column).is_none(), !varies(column)));
+    }
+
+    let at = |date: usize, time: Option<usize>| TimeCell::new(table, date, time);
     let span = |start: TimeCell| {
         TimeColumns::Between(
             start,

@@ -2,14 +2,16 @@
 //!
 //! The power limit follows from all readings, so they wait until their table ends. A very large table is booked in parts.
 
-use super::{DAY, NEVER, Output, Reading, Register, TOO_MUCH};
+use jiff::Span;
+
+use super::{NEVER, Output, Reading, Register, TOO_MUCH};
 use crate::base::timestamp::{IntervalLabel, Moment};
 use crate::counters::seams::Side;
 use crate::counters::{Count, CountAt};
 use crate::layout::Layout;
 use crate::output::advances::{Advance, Counts, PowerLimits, usual_step};
 use crate::table::booking::Amount;
-use crate::table::stamp::{Stamp, calendar_day};
+use crate::table::stamp::{DAY, Stamp, calendar_span};
 
 /// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before a seam.
 const SMALLEST_PART: usize = 2_048;
@@ -54,7 +56,7 @@ impl Register {
         let is_at_end = layout.counter_options.count_at == Some(CountAt::IntervalEnd);
         Some(match reading.stamp {
             Stamp::One(Moment::Local(start), label @ IntervalLabel::Start) if is_at_end && step == DAY => {
-                calendar_day(start, label, layout)?.1
+                calendar_span(start, label, Span::new().days(1), layout)?.1
             }
             Stamp::One(start, IntervalLabel::Start) if is_at_end => {
                 // Months differ in length, and so do the days on which clocks change.

@@ -17,7 +17,10 @@ use crate::layout::shape::{Daily, Trend};
 use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::table::booking::{Amount, Booking};
-use crate::table::stamp::{Stamp, aligned, calendar_day, length, seconds_of, start_by_new_clock};
+use crate::table::clock_change::ClockChanges;
+use crate::table::stamp::{
+    DAY, Stamp, aligned, calendar_length, calendar_span, length, seconds_of, start_by_new_clock,
+};
 
 /// A value as its row gives it.
 #[derive(Clone, Copy, Debug)]
@@ -74,6 +77,7 @@ pub(crate) struct Register {
     previous: Option<Stamp>,
     /// Times that its clock shows twice, and that have come an odd number of times.
     once: BTreeSet<DateTime>,
+    clock_changes: ClockChanges,
     /// The end of the last value, and how long it took.
     last: Option<(i64, i64)>,
     counter: count::Run,
@@ -88,10 +92,8 @@ pub(crate) struct Register {
 
 /// Longest step of a meter that gives power: what is longer are rows that are missing.
 const LONGEST_STEP: i64 = 3_600;
-const DAY: i64 = 86_400;
 
-const NEVER: &str =
-    "this local time does not exist in the time zone: is the file in another one, such as UTC?";
+const NEVER: &str = "this local time does not exist in the time zone";
 const TOO_MUCH: &str = "more energy than any meter counts";
 
 impl Register {
@@ -103,6 +105,7 @@ impl Register {
             held: None,
             previous: None,
             once: BTreeSet::new(),
+            clock_changes: ClockChanges::default(),
             last: None,
             counter: count::Run::default(),
             fillers: BTreeMap::new(),
@@ -187,7 +190,7 @@ impl Register {
             Stamp::Between(from, until) if start_by_new_clock(from, until, layout).is_some() => {}
             Stamp::Between(Moment::Local(start), _)
             | Stamp::One(Moment::Local(start), IntervalLabel::Start)
-                if layout.clock.is_skipped(start) =>
+                if layout.clock.is_skipped(start) && !layout.is_daily =>
             {
                 return if is_zero { Ok(()) } else { Err(NEVER) };
             }
@@ -204,12 +207,14 @@ impl Register {
         let span = match reading.stamp {
             Stamp::From(start) => (start, start + layout.step),
             Stamp::One(Moment::Local(local), label)
-                if reading.step == DAY
+                if reading.step % DAY == 0
                     && self
                         .to_neighbour(reading, next, layout)
                         .is_none_or(|seconds| seconds % DAY == 0) =>
             {
-                calendar_day(local, label, layout).ok_or(NEVER)?
+                calendar_length(local, reading.step, self.to_neighbour(reading, next, layout))
+                    .and_then(|length| calendar_span(local, label, length, layout))
+                    .ok_or(NEVER)?
             }
             Stamp::Between(from, until) => self.span(from, until, layout).ok_or(NEVER)?,
             Stamp::One(moment, IntervalLabel::Start) => {

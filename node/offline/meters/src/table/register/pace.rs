@@ -39,6 +39,16 @@ impl Register {
     /// Takes the next value. `line_before` is the previous row of its type, whether or not that had a value.
     #[inline]
     pub(crate) fn push(&mut self, next: &Reading, line_before: u64, out: &mut Output<'_, '_, '_>) {
+        if next.usual_span.is_none() {
+            self.clock_changes.observe(
+                next.line,
+                next.stamp,
+                self.meaning.is_counter,
+                out.layout,
+                out.report,
+            );
+        }
+
         let adjoins = || {
             let spans = self
                 .waiting

@@ -86,7 +86,7 @@ impl Clues<'_> {
             Some(flow) if is_stated || series.spare_for.is_some() => {
                 report.settle(
                     if is_stated { Reason::Stated } else { Reason::Known },
-                    "direction",
+                    "whether energy is drawn or fed in",
                 );
                 let is_saved_guess = series.is_flow_saved
                     && of_row.is_none()
@@ -114,7 +114,7 @@ impl Clues<'_> {
                 (flow, Basis::Usual)
             }
             Some(flow) => {
-                report.settle(Reason::Known, "direction");
+                report.settle(Reason::Known, "whether energy is drawn or fed in");
                 (flow, Basis::Named)
             }
             None => self.by_meter(point, report),

@@ -21,6 +21,7 @@ use crate::layout::{Fill, Layout, Series, Tally, Term, TimeColumns, Title, step_
 use crate::options::Options;
 use crate::output::report::Report;
 use crate::table::booking::Booking;
+use crate::table::clock_change;
 use crate::table::lookahead::Lookahead;
 use crate::table::register::{Output, Reading};
 use crate::table::stamp::Stamp;
@@ -283,6 +284,10 @@ impl Cells {
                 .iter()
                 .filter(|(column, _)| is_present(cell(cells, **column)))
             {
+                if times.is_counted {
+                    clock_change::observe_numbered(line, (day, midnight), seconds + step, layout, out.report);
+                }
+
                 let local = at(day, *seconds).filter(|_| !times.is_counted);
                 let stamp = local.map_or(Stamp::From(midnight + seconds), |local| {
                     Stamp::One(Moment::Local(local), IntervalLabel::Start)
@@ -291,6 +296,12 @@ impl Cells {
             }
             return Ok(());
         }
+
+        if let Some(elapsed) = time::late_interval_end(layout, cells) {
+            let day = time::midnight(layout, cell(cells, layout.when.date()))?;
+            clock_change::observe_numbered(line, day, elapsed, layout, out.report);
+        }
+
         let stamp = self.times.stamp(layout, cells)?;
         self.stamp = Some(stamp);
         let time = (stamp, stamp.usual_span(layout).filter(|_| step == layout.step));

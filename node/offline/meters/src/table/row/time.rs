@@ -3,8 +3,9 @@
 use jiff::civil::Date;
 
 use super::cell;
+use crate::base::number::is_present;
 use crate::base::timestamp::{IntervalLabel, Moment, ParsedTime, at};
-use crate::layout::{Layout, TimeCell, TimeColumns, number_of_hour};
+use crate::layout::{Layout, SHORTEST_DAY, TimeCell, TimeColumns, number_of_hour};
 use crate::table::stamp::Stamp;
 
 /// What is remembered from row to row.
@@ -145,6 +146,27 @@ impl Times {
         self.hour = Some((day, number));
         Ok(Stamp::From(midnight + (number - 1) * 3_600))
     }
+}
+
+/// The seconds from midnight to the end of a numbered interval, if it has a value and not every day is that long.
+pub(super) fn late_interval_end(layout: &Layout, cells: &[String]) -> Option<i64> {
+    let TimeColumns::Hour { hour, names, .. } = layout.when else {
+        return None;
+    };
+    // Hours from 0 to 23 are times on the clock.
+    if names == IntervalLabel::Start && layout.step >= 3_600 {
+        return None;
+    }
+
+    let count = number_of_hour(cell(cells, hour))?.checked_add((names == IntervalLabel::Start).into())?;
+    let elapsed = count.checked_mul(layout.step)?;
+    let has_value = || {
+        layout
+            .series
+            .iter()
+            .any(|one| is_present(cell(cells, one.column)))
+    };
+    (elapsed > SHORTEST_DAY && has_value()).then_some(elapsed)
 }
 
 /// A day, and Unix seconds of its beginning.

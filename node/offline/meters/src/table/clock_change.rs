@@ -1,0 +1,96 @@
+//! Finds the values in the hours that a clock change skips or repeats.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::{Date, DateTime};
+
+use crate::base::timestamp::{IntervalLabel, Moment, at};
+use crate::layout::{Layout, SHORTEST_DAY};
+use crate::output::report::Report;
+use crate::output::summer_time::SkippedHour;
+use crate::table::stamp::{DAY, Stamp, seconds_of, start_by_new_clock};
+
+/// One register's times at the clock changes.
+#[derive(Default)]
+pub(super) struct ClockChanges {
+    /// The last time at either end of a skipped hour.
+    spring: Option<DateTime>,
+    /// The times in repeated hours, and at their ends.
+    autumn: BTreeSet<DateTime>,
+}
+
+impl ClockChanges {
+    /// Looks at the time of a value that may be near a clock change.
+    #[inline(never)]
+    pub(super) fn observe(
+        &mut self,
+        line: u64,
+        stamp: Stamp,
+        is_counter: bool,
+        layout: &Layout,
+        report: &mut Report,
+    ) {
+        let (local, label) = match stamp {
+            _ if layout.is_daily => return,
+            Stamp::One(Moment::Local(local), label) => (local, label),
+            Stamp::Between(from @ Moment::Local(local), until) => (
+                start_by_new_clock(from, until, layout).unwrap_or(local),
+                IntervalLabel::Start,
+            ),
+            _ => return,
+        };
+        let Some(just_before) = at(local.date(), seconds_of(local) - 1) else {
+            return;
+        };
+
+        let clock = &layout.clock;
+        if clock.is_twice(just_before) || clock.is_twice(local) {
+            report.summer_time.repeats_hour |= !self.autumn.insert(local);
+            return;
+        }
+
+        let mut is_skipped = clock.is_skipped(local);
+        if (is_counter || label == IntervalLabel::End) && is_skipped != clock.is_skipped(just_before) {
+            // 02:00 and 03:00 are the same moment in that night, so a file may have either, but not both.
+            let other = self.spring.replace(local);
+            is_skipped = other.is_some_and(|other| other != local && other.year() == local.year());
+        }
+        if is_skipped && let Some(seconds) = clock.seconds(local, false) {
+            note_skipped(line, seconds - DAY, layout, report);
+        }
+    }
+}
+
+/// Looks at a value of a table that numbers the intervals of each day. It ends `elapsed` seconds after midnight.
+pub(super) fn observe_numbered(
+    line: u64,
+    (day, midnight): (Date, i64),
+    elapsed: i64,
+    layout: &Layout,
+    report: &mut Report,
+) {
+    if elapsed <= SHORTEST_DAY {
+        return;
+    }
+    let Some(next_midnight) = at(day, DAY).and_then(|end| layout.clock.seconds(end, false)) else {
+        return;
+    };
+
+    let length = next_midnight - midnight;
+    report.summer_time.repeats_hour |= length > DAY && elapsed > DAY;
+    if length < DAY && elapsed > length {
+        note_skipped(line, midnight - DAY, layout, report);
+    }
+}
+
+/// `before_change` is any moment in standard time, in Unix seconds.
+fn note_skipped(line: u64, before_change: i64, layout: &Layout, report: &mut Report) {
+    report
+        .summer_time
+        .first_skipped
+        .get_or_insert_with(|| SkippedHour {
+            line,
+            zone: layout.zone.clone(),
+            standard_offset: layout.clock.offset(before_change),
+        });
+}
