@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{DAY, table, write};
+use super::{DAY, Node, table, write};
 use crate::common::gridseal;
 
 #[test]
@@ -64,6 +64,52 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
     assert!(
         code == 2 && said.contains("5 more") && !said.contains("--skip-bad"),
         "{said}"
+    );
+}
+
+#[test]
+fn an_import_and_its_dry_run_total_overlapping_files_once() {
+    const TOTAL: &str = "In total, 9 kWh were drawn and 0.75 kWh fed in.";
+    let headings = "Bezug (kWh);Einspeisung (kWh)";
+    let first = table(headings, &["3,0;0,5", "1,0;0,0"]);
+    let corrected = table(headings, &["3,0;0,5", "2,0;0,0", "4,0;0,25"]);
+    let options = ["--meter", "mill", "--zone", "-06:00"];
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let paths =
+        [("a.csv", &first), ("b.csv", &corrected)].map(|(name, text)| write(folder.path(), name, text));
+    let paths = paths.each_ref().map(String::as_str);
+    for files in [&paths[..], &paths[1..]] {
+        let (code, out, notes) = gridseal(&[&["import", "--dry-run"], &options[..], files].concat());
+        assert_eq!((code, out.as_str()), (0, ""), "{notes}");
+        // The series' total, and its mean power in the first hours of the local day.
+        assert!(notes.contains(TOTAL) && notes.contains("9.000  12.00"), "{notes}");
+    }
+
+    let node = Node::start();
+    let (_, notes) = node.import(&options, &[&first, &corrected]);
+    assert!(notes.contains(TOTAL), "{notes}");
+
+    let (out, _) =
+        node.command("import --clear mill --from 2025-03-04T00:00 --to 2025-03-04T01:00 --zone UTC-6");
+    assert_eq!(node.metered("mill", 7 * 4), [0, 0]);
+    assert!(out.starts_with("Cleared"), "{out}");
+}
+
+#[test]
+fn a_dry_run_shortens_its_table_but_not_its_total() {
+    let row = |meter| format!("flat{meter},2025-07-01T10:00Z,2025-07-01T10:15Z,{meter}\n");
+    let text = format!(
+        "meter,start,end,drawn (Wh)\n{}",
+        String::from_iter((1..=30).map(row))
+    );
+    let folder = tempfile::tempdir().expect("a folder");
+
+    let (_, _, notes) = gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", &text)]);
+    assert_eq!(notes.matches("flat").count(), 20, "{notes}");
+    assert!(
+        notes.contains("the first 20 series") && notes.contains("0.465 kWh were drawn"),
+        "{notes}"
     );
 }
 

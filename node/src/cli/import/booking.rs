@@ -13,6 +13,7 @@ use super::super::table::thousands;
 use super::super::{Failure, text};
 use super::advice;
 use super::approval::Remainder;
+use super::figures::Energy;
 use super::lookup::{Lookup, Stored, batches};
 use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
 use super::sending::Sender;
@@ -96,6 +97,7 @@ pub(super) async fn run(
         rules_in_force(client).await?,
     );
     let mut values_left = values;
+    let mut energy = Energy::default();
     let mut printed_labels = String::new();
     let mut unchecked = (!conflicts.override_readings).then(|| Shares::new(conflicts, planner.marks_flows));
     for (place, epochs) in ranges.iter().enumerate() {
@@ -149,10 +151,16 @@ pub(super) async fn run(
             }
         }
         sent?;
+
+        for entry in &window.entries {
+            energy.add(entry.drawn);
+        }
         values_left = values_left.saturating_sub(window.entries.len() as u64);
     }
     progress.add(values_left);
     progress.finish();
+    text::note(&energy.to_string());
+
     Ok(Booked {
         booked: planner.new + planner.changed,
         corrected: planner.changed,

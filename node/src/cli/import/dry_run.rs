@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use meters::Value;
 
 use super::super::{Failure, text};
+use super::figures::Preview;
 use super::reading::read;
 use super::window::{Files, Overruled};
 use server::base::output;
@@ -13,20 +14,28 @@ use server::base::output;
 const ENOUGH: usize = 64 * 1024;
 
 /// Compares the files in the given ranges of epochs, if they may overlap. With `json`, prints a line for each value.
+/// `preview` has all values of the files, and its average day is shown in `zone`.
 pub(super) fn run(
     files: &Files,
     overlapping: Option<&[RangeInclusive<u64>]>,
+    mut preview: Preview,
+    zone: &str,
     json: bool,
 ) -> Result<(), Failure> {
     let mut lines = Lines::default();
     match overlapping {
         Some(ranges) => {
+            // Energy that several files have counts once.
+            preview = Preview::default();
             let mut overruled = Overruled::default();
             for epochs in ranges {
                 let window = files.load(epochs, &mut overruled)?;
-                if json {
-                    window.into_values(&mut |value| lines.push(&value));
-                }
+                window.into_values(&mut |value| {
+                    preview.add(&value);
+                    if json {
+                        lines.push(&value);
+                    }
+                });
             }
             overruled.lines(files.paths).for_each(|line| text::note(&line));
         }
@@ -38,6 +47,13 @@ pub(super) fn run(
         None => {}
     }
     lines.flush();
+
+    if !json {
+        text::note("");
+        preview.table(zone).lines().for_each(text::note);
+    }
+    text::note(&preview.energy.to_string());
+
     lines.failed.map_or(Ok(()), |error| {
         Err(Failure::Broken(format!("standard output: {error}")))
     })

@@ -11,8 +11,8 @@ use super::super::Failure;
 
 #[derive(Debug, Args)]
 pub(super) struct Layout {
-    /// The time zone of times without an offset, such as Europe/Vienna.
-    #[arg(long, visible_alias = "zone", value_name = "NAME")]
+    /// The time zone of times without an offset, such as Europe/Vienna, or UTC-6 for a file without summer time.
+    #[arg(long, visible_alias = "zone", value_name = "NAME", allow_hyphen_values = true, value_parser = zone)]
     pub(super) time_zone: Option<String>,
     /// Whether a timestamp is the start or the end of its interval.
     #[arg(long, value_name = "END", value_parser = ["start", "end"])]
@@ -56,7 +56,7 @@ pub(super) struct Layout {
     /// The peak power of a normalised profile.
     #[arg(long, value_name = "KW")]
     peak_kw: Option<String>,
-    /// The first day of a profile that has only times, such as 2026-05-12.
+    /// The first day of a profile that has no dates or no years, such as 2026-05-12.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
     /// A TOML file with these options and the role of each column: see docs/reference/meter-files.md.
@@ -68,6 +68,14 @@ pub(super) struct Layout {
     /// Refuse every guess, and print a draft layout with the open points instead.
     #[arg(long)]
     no_guess: bool,
+}
+
+/// An offset such as -06:00 begins with a hyphen, but a forgotten zone must not swallow a flag such as --dry-run.
+fn zone(text: &str) -> Result<String, &'static str> {
+    if text.starts_with('-') && text.contains(char::is_alphabetic) {
+        return Err("expected a time zone, such as Europe/Vienna or UTC-6");
+    }
+    Ok(text.to_owned())
 }
 
 impl Layout {

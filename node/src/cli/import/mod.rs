@@ -6,6 +6,7 @@ mod booking;
 mod clear;
 pub(super) mod community;
 mod dry_run;
+mod figures;
 mod layout;
 mod lookup;
 mod pace;
@@ -29,6 +30,7 @@ use clap::Args;
 use super::support::client::Credentials;
 use super::table::thousands;
 use super::{Failure, call, text, totals};
+use figures::Preview;
 use server::client::Client;
 use server::outln;
 use survey::{Settings, Survey};
@@ -53,7 +55,7 @@ pub(super) struct Import {
     /// Book nothing, but save how the files are read, for --layout. Shows each series' total and average day to check it by.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seal", "json", "strict"])]
     save_layout: Option<PathBuf>,
-    /// Read the files, but book nothing.
+    /// Book nothing, but show how the files are read, with their totals and average day.
     #[arg(long)]
     dry_run: bool,
     /// For programs: with --dry-run a line of JSON for each value, else the summary as JSON.
@@ -88,10 +90,10 @@ impl Import {
 
     async fn clear(&self, meter: &str) -> Result<(), Failure> {
         let client = self.connect().await?;
-        let zone = self.settings.layout.time_zone.as_deref().unwrap_or("UTC");
+        let zone = meters::iana_zone(self.settings.layout.time_zone.as_deref().unwrap_or("UTC"));
         let request = clear::Request {
             meter,
-            period: self.undo.period(&client, zone).await?,
+            period: self.undo.period(&client, &zone).await?,
             conflicts: &self.settings.conflicts,
             seal: self.seal && seal_right::check(&client).await?,
             json: self.json,
@@ -106,15 +108,22 @@ impl Import {
         if let Some(target) = &self.save_layout {
             return save_layout::run(&self.files, self.settings.layout.options()?, target);
         }
+
+        let look = |preview: &mut Preview, value: &meters::Value| {
+            if self.dry_run {
+                preview.add(value);
+            }
+            true
+        };
         let mut layouts = vec![self.settings.layout.options()?; self.files.len()];
         let Survey {
             counts,
             estimated,
             review,
-            ..
+            seen: preview,
         } = self
             .settings
-            .survey(&self.files, &mut layouts, || (), |(), _| true)?;
+            .survey(&self.files, &mut layouts, Preview::default, look)?;
         if counts.is_empty() {
             return Err(survey::no_values(&self.files));
         }
@@ -122,11 +131,19 @@ impl Import {
             .iter()
             .flatten()
             .for_each(|line| text::note(line));
+
         let files = self.settings.files(&self.files, &layouts, review.clock());
         let ranges = files.checked_ranges(&counts, review.may_overlap)?;
         if self.dry_run {
-            return dry_run::run(&files, review.may_overlap.then_some(&ranges), self.json);
+            return dry_run::run(
+                &files,
+                review.may_overlap.then_some(&ranges),
+                preview,
+                review.zone(),
+                self.json,
+            );
         }
+
         let client = self.connect().await?;
         let seal = self.seal && seal_right::check(&client).await?;
         lookup::note_new_meters(&client, review.meters()).await?;

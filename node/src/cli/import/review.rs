@@ -92,7 +92,12 @@ impl Review {
         self.spans.keys().map(String::as_str)
     }
 
-    /// The clock of the first file that has one.
+    /// The time zone of the first file that has one.
+    pub(super) fn zone(&self) -> &str {
+        self.zone.as_deref().unwrap_or("UTC")
+    }
+
+    /// The clock of that zone.
     pub(super) fn clock(&self) -> Clock {
         Clock::of(self.zone.as_deref())
     }

@@ -1,29 +1,14 @@
 //! `gridseal import --save-layout`: records how files are read, and shows figures to check that by.
 
-use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use meters::{Clock, Draft, Layout, Report, Value};
 use server::outln;
 
-use super::super::{Failure, table, text};
+use super::super::{Failure, text};
+use super::figures::Profiles;
 use super::reading::{name, read};
-
-/// The columns of the average day.
-const HOURS: [&str; 8] = ["0-3", "3-6", "6-9", "9-12", "12-15", "15-18", "18-21", "21-24"];
-
-/// A series by the time of day.
-#[derive(Default)]
-struct Profile {
-    quarters: [u64; HOURS.len()],
-    /// Drawn, and fed in.
-    watt_hours: [[f64; HOURS.len()]; 2],
-}
-
-/// By meter and label.
-type Profiles = BTreeMap<(Arc<str>, Arc<str>), Profile>;
 
 pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(), Failure> {
     let failed = |why: &dyn std::fmt::Display| Failure::Usage(format!("{}: {why}", target.display()));
@@ -73,14 +58,10 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
     // The figures come from the layout as it is written.
     let toml = layout.to_toml(&comments);
     let saved = Layout::from_toml(&toml).map_err(|error| failed(&error))?;
-    let mut profiles = Profiles::new();
+    let mut profiles = Profiles::default();
     for (path, (digest, clock)) in files.iter().zip(guessed) {
-        let add = |value: Value| {
-            let profile = profiles.entry((value.meter, value.label)).or_default();
-            let part = usize::from(clock.at(value.epoch).hour().unsigned_abs()) * HOURS.len() / 24;
-            profile.quarters[part] += 1;
-            profile.watt_hours[usize::from(value.drawn < 0)][part] += value.drawn.unsigned_abs() as f64;
-        };
+        let add =
+            |value: Value| profiles.add((value.meter, value.label), &[(value.epoch, value.drawn)], &clock);
         if read_with_digest(path, &saved, add)?.1 != digest {
             return Err(Failure::Usage(format!(
                 "{}: tables with the same headings were read in different ways. Save a layout for each file, or settle the difference with options",
@@ -97,7 +78,7 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
     comments.iter().for_each(|line| text::note(line));
     outln!(
         "Totals, and the average day as mean kW by the hours of the file's time zone:\n{}",
-        figures(&profiles)
+        profiles.table()
     );
     let target = target.to_string_lossy();
     let next = match draft.open_points() {
@@ -131,31 +112,4 @@ fn read_with_digest(
         sink(value);
     })?;
     Ok((report, digest))
-}
-
-fn figures(profiles: &Profiles) -> String {
-    let mut rows = Vec::new();
-    for ((meter, label), profile) in profiles {
-        let totals = profile.watt_hours.map(|day| day.iter().sum::<f64>());
-        let is_idle = totals == [0.0; 2];
-        for side in (0..2).filter(|side| totals[*side] > 0.0 || is_idle && *side == 0) {
-            let flow = if is_idle { "–" } else { ["drawn", "fed in"][side] };
-            let mut row = [&**meter, &**label, flow]
-                .map(|cell| text::printable(cell).into_owned())
-                .to_vec();
-            row.push(format!("{:.3}", totals[side] / 1e3));
-            row.extend(
-                profile.watt_hours[side].iter().zip(profile.quarters).map(
-                    |(energy, quarters)| match quarters {
-                        0 => "–".to_owned(),
-                        _ => format!("{:.2}", energy * 4.0 / 1e3 / quarters as f64),
-                    },
-                ),
-            );
-            rows.push(row);
-        }
-    }
-    let head = [&["meter", "series", "", "kWh"][..], &HOURS].concat();
-    let right: Vec<bool> = (0..head.len()).map(|column| column >= 3).collect();
-    table::render(&head, &right, &rows)
 }

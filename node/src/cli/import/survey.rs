@@ -169,9 +169,12 @@ pub(super) fn no_values(paths: &[PathBuf]) -> Failure {
 /// What to do about invalid rows. Skipping them is advised only if little would be lost.
 fn remedy(summary: &Report) -> &'static str {
     let is_few = summary.bad_rows == 1 || summary.bad_rows <= 5 && summary.bad_rows * 20 <= summary.values;
-    match is_few && summary.values > 0 {
-        true => "--skip-bad takes the other rows",
-        false => "Correct these rows, or the options that the file is read with",
+
+    // Without summer time, the other rows would be an hour off for half of the year.
+    if is_few && summary.values > 0 && !summary.may_lack_summer_time() {
+        "--skip-bad takes the other rows"
+    } else {
+        "Correct these rows, or the options that the file is read with"
     }
 }
 
