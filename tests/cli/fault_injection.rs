@@ -82,15 +82,15 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
         });
     }
 
-    broken(&["kill", "2"]);
-    eventually("node 2 is gone", SOON, || {
-        status(&place, 2).is_null().then_some(())
-    });
+    let said = broken(&["kill", "2"]);
+    assert!(status(&place, 2).is_null());
+    assert!(said.contains(&format!("same on nodes {without_2}")), "{said}");
     work(&place, 1, 4);
     broken(&["slow", "3"]);
     work(&place, 1, 5);
-    for node in 3..=nodes {
+    for node in 3..=usize::try_from(nodes).expect("a few nodes") {
         broken(&["stop", &node.to_string()]);
+        assert!(status(&place, node).is_null());
     }
     let (code, _, error) = breaks(&place, &["stop", "1"]);
     assert!(code == 1 && error.contains("the last one running"), "{error}");

@@ -36,6 +36,10 @@ pub(super) async fn print(
         }
     }
 
+    while lists_stopped_node(&survey, faults) && poll.again().await {
+        survey = first.fetch(0, &request::cluster::Nodes::new()).await?;
+    }
+
     // A node that miscalculates seems to agree until its actors have checked the block.
     let is_undecided = |status: &Status| {
         faults.has(status.node, FaultKind::Wrong)
@@ -61,6 +65,15 @@ pub(super) async fn print(
 async fn statuses(client: &Client) -> Result<Vec<Status>, Failure> {
     let responses = client.fetch_local_all(&request::cluster::Status::new()).await?;
     Ok(responses.into_iter().flatten().collect())
+}
+
+/// Whether the survey, which is cached, still has the status of a node that is down.
+fn lists_stopped_node(survey: &Nodes, faults: &FaultState) -> bool {
+    let is_down = |node: u64| faults.has(node, FaultKind::Stop) || faults.has(node, FaultKind::Kill);
+    survey
+        .nodes
+        .iter()
+        .any(|one| one.status.is_some() && is_down(one.node))
 }
 
 /// Whether the survey lacks a node's newest block, or is wrong about its alarm.

@@ -33,7 +33,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 ///
 /// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed results, which are
 /// behind, and whose signatures a certificate lacks. Only development clusters accept faults. Mending or healing a node waits up to
-/// ten seconds for it to catch up, except with --json. `wrong` returns once the node has restarted with that fault.
+/// ten seconds for it to catch up, except with --json. `wrong` returns once the node has restarted with that fault, and `stop` and
+/// `kill` once it refuses connections.
 #[derive(Debug, Args)]
 pub(super) struct Break {
     /// The fault to inject, or mend or heal to clear faults.
@@ -120,6 +121,9 @@ impl Break {
             let restarts = before.has(node, FaultKind::Wrong) != faults.state.has(node, FaultKind::Wrong);
             if restarts && !faults.is_down(node) {
                 await_restart(&all, position, node).await?;
+            }
+            if faults.is_down(node) && injections.iter().any(|injection| injection.node == node) {
+                await_stop(all.address(position), node).await?;
             }
         }
 
@@ -252,6 +256,20 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "node {node} hasn't restarted within {} s; see the terminal of `gridseal up`",
+                RESTART.as_secs()
+            )));
+        }
+    }
+    Ok(())
+}
+
+async fn await_stop(address: &str, node: u64) -> Result<(), Failure> {
+    let addresses = [address.to_owned()];
+    let poll = Poll::new(POLL_INTERVAL, RESTART);
+    while client::check_listening(&addresses).await.is_ok() {
+        if !poll.again().await {
+            return Err(Failure::Unavailable(format!(
+                "node {node} hasn't stopped within {} s; see the terminal of `gridseal up`",
                 RESTART.as_secs()
             )));
         }
