@@ -113,4 +113,32 @@ fn another_clients_value_is_replaced_or_named_and_a_mistake_books_nothing() {
         "nothing was booked",
     );
     assert_eq!(net(&cluster, "ann"), 2500);
+
+    let said = says(&cluster, "book ann --drawn 1kWh --at 1200", 0, "a time as --at");
+    assert!(!said.contains("--month"), "{said}");
+}
+
+#[test]
+fn the_value_of_readings_is_replaced_only_once_they_reach_the_epochs_end() {
+    let cluster = Plan::nodes(1).start();
+    let read = |minute: u64| {
+        let time = EPOCH * 900_000 + minute * 60_000;
+        cluster.ok(
+            1,
+            "metering.updateReading",
+            &json!({"meterId": "ann", "time": time, "reading": minute * 100}),
+        );
+    };
+
+    read(0);
+    read(5);
+    book(&cluster, "ann --drawn 5kWh", 1, "only a part");
+    book(&cluster, "ann --drawn 5kWh --label virtual_1", 1, "only a part");
+    book(&cluster, "ann --fed-in 0.1kWh", 0, "also has 0.5 kWh");
+    assert_eq!(net(&cluster, "ann"), 400);
+
+    read(15);
+    book(&cluster, "ann --drawn 5kWh", 0, "replaces 1.5 kWh");
+    read(20);
+    assert_eq!(net(&cluster, "ann"), 4900);
 }

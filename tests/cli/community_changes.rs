@@ -125,6 +125,11 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     assert_says(run("community apply"), 0, &["Applied"]);
 
     parties.grant(&treasurer, Role::Metering, "street/meter/");
+    assert_says(
+        run("book elsewhere --drawn 1kWh --at last"),
+        1,
+        &["role `metering`"],
+    );
     for (meter, epoch, drawn) in [
         ("Roof", NOON, -5000),
         ("flat", NOON, 3000),

@@ -113,6 +113,16 @@ pub(in crate::cli) fn single_epoch(at: &str, zone: &str, clock: EpochClock) -> R
 
 /// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
 pub(in crate::cli) async fn warn_of_epoch_numbers(client: &Client, period: &Period, epoch_ms: u64) {
+    let advice = "a time as 2026-11-01T06:00, a day as 2026-11-01, or a month as --month 2026-11";
+    warn_if_unused(client, period, epoch_ms, advice).await;
+}
+
+/// Like [`warn_of_epoch_numbers`], for a command that takes only `--at`.
+pub(in crate::cli) async fn warn_of_single_epoch(client: &Client, period: &Period, epoch_ms: u64) {
+    warn_if_unused(client, period, epoch_ms, "a time as --at 2026-11-01T06:00").await;
+}
+
+async fn warn_if_unused(client: &Client, period: &Period, epoch_ms: u64, advice: &str) {
     let first = period.first.get();
     if first.saturating_mul(epoch_ms) >= YEAR_2000_MS {
         return;
@@ -125,7 +135,7 @@ pub(in crate::cli) async fn warn_of_epoch_numbers(client: &Client, period: &Peri
     {
         text::note(&format!(
             "warning: this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write \
-             a time as 2026-11-01T06:00, a day as 2026-11-01, or a month as --month 2026-11",
+             {advice}",
             clock.show(first)
         ));
     }

@@ -7,9 +7,12 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use ledger::model::flow::Flow as MarkedFlow;
+use ledger::model::statement::LABELS_OF_READINGS;
 use meters::Flow;
 use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::request::cluster;
+use protocol::request::metering::LastReading;
+use protocol::response::books::metering::CounterReading;
 use protocol::response::books::write::SetMany;
 
 use self::plan::{Plan, Value};
@@ -32,7 +35,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 ///
 /// The value replaces the meter's earlier one for that epoch and direction, whoever booked that, and keeps its CO2 per kWh. The other
 /// direction stays as it is. If there are several values, such as one for each tariff, the command refuses with exit code 1 until you
-/// name one with --label.
+/// name one with --label. It also refuses to replace the value of register readings that end within the epoch.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("energy").required(true))]
 pub(in crate::cli) struct Book {
@@ -68,6 +71,7 @@ impl Book {
 
     async fn book(&self) -> Result<(), Failure> {
         let client = self.connection.connect(PATIENCE).await?;
+        let read_until = self.last_reading_time(&client).await?;
         let clock = EpochClock::fetch(&client).await?;
         let period = period::single_epoch(&self.at, &self.zone, clock)?;
         let epoch = period.first.get();
@@ -83,7 +87,7 @@ impl Book {
             )));
         }
         let seals = self.seal && seal_right::check(&client).await?;
-        period::warn_of_epoch_numbers(&client, &period, clock.epoch_ms).await;
+        period::warn_of_single_epoch(&client, &period, clock.epoch_ms).await;
 
         let is_new = !new_meters(&client, once(&*self.meter)).await?.is_empty();
         let window = Window::of_zeros(&self.meter, once(epoch));
@@ -95,6 +99,20 @@ impl Book {
             .next()
             .unwrap_or_default();
         let plan = Plan::new(self.value(), self.label.as_deref(), &stored)?;
+
+        let is_partly_read =
+            read_until.is_some_and(|time| time / clock.epoch_ms == epoch && time > epoch * clock.epoch_ms);
+        if is_partly_read
+            && LABELS_OF_READINGS
+                .iter()
+                .any(|label| label.as_str() == plan.label)
+        {
+            return Err(Failure::Refused(format!(
+                "nothing was booked, because the meter's register readings cover only a part of the epoch from {start}, and the next one \
+                 would add to your value. Wait for a reading from the epoch's end or later. If none will come, book only the missing \
+                 energy, with --label rest"
+            )));
+        }
         let result = self.send(&client, epoch, &plan).await?;
 
         let mut sentences = vec![format!(
@@ -122,6 +140,21 @@ impl Book {
         // The value is booked even if sealing has failed.
         outln!("{}", text::printable(&sentences.join(" ")));
         sealed.map(drop)
+    }
+
+    /// The time of the meter's last register reading. As the first read, it also tells a key without access which role booking needs.
+    async fn last_reading_time(&self, client: &Client) -> Result<Option<u64>, Failure> {
+        let request = ApiRequest::of(&LastReading::new(self.meter.as_str()));
+        let response = client.call(0, &request).await?;
+        if matches!(response.code(), "missing_role" | "reader_unknown") {
+            return Err(Failure::Refused(format!(
+                "nothing was booked, because this needs the role `metering` on {}; the admins can grant it with `access.grant`",
+                quoted(&self.meter)
+            )));
+        }
+
+        let reading: Option<CounterReading> = response.parse(&request.action)?;
+        Ok(reading.map(|reading| reading.time))
     }
 
     fn value(&self) -> Value {
