@@ -66,6 +66,7 @@ impl<'a> TestWrites<'a> {
         let mut cursor = 0;
         let mut disturbed_ms = self.time.now_ms();
         let mut last_tick_ms = 0;
+        let mut sent_ms = 0;
         loop {
             let mut tick = std::pin::pin!(sleep(Duration::from_millis(
                 TICK_MS - self.time.now_ms() % TICK_MS
@@ -86,9 +87,14 @@ impl<'a> TestWrites<'a> {
             if has_disturbance(&mut cursor) || is_waiting {
                 disturbed_ms = now_ms;
             }
-            if now_ms >= disturbed_ms + CALM_AFTER_MS && now_ms < last_tick_ms + CALM_TICK_MS {
+
+            let is_calm = now_ms >= disturbed_ms + CALM_AFTER_MS;
+            // At their full rate, the ticks could keep an overloaded cluster from ever recovering.
+            let is_overdue = now_ms >= self.load.until_ms + CALM_TICK_MS;
+            if (is_calm || is_overdue) && now_ms < sent_ms + CALM_TICK_MS {
                 continue;
             }
+            sent_ms = now_ms;
 
             // Later ticks only serve to end the waits of the earlier ones.
             if now_ms < self.load.until_ms {
