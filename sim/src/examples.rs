@@ -220,7 +220,7 @@ mod tests {
             .lines()
             .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
         let names = Vec::from_iter(names);
-        assert_eq!(names[..10], MOST_USEFUL);
+        assert_eq!(names[..MOST_USEFUL.len()], MOST_USEFUL);
         assert_eq!(names.len(), SCENARIOS.len() + COMMUNITIES.len() + 1);
         assert!(names.iter().all(|name| files(name).is_some()));
     }
