@@ -30,7 +30,7 @@ def downloads(page: Page, is_final: bool) -> None:
 def diagnosis(page: Page, url: str) -> None:
     offer = page.get_by_role("region", name="Bill")
     expect(offer.get_by_role("listitem")).to_have_count(0)
-    terms = {"direction": "to", "delivery": "matched", "energy": 900, "valid_from": NOON + 1}
+    terms = {"direction": "to", "delivery": "matched", "energy": 900, "valid_from": NOON + 1, "valid_until": NOON + 1}
     call(url, "contract/add", contractId="brook", assetId="<b>weir", partnerId=METER, **terms)
     [found] = call(url, "balancing/diagnosis", assetId=METER, zone=ZONE, to=NOON + 1, **{"from": NOON})
     missing, dates = (cause["message"] for cause in found["causes"])

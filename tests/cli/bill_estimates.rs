@@ -58,7 +58,7 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
                 "{out}{error}"
             );
             assert_eq!(
-                error.contains("estimated meter values of `farm` in 2 epoch(s)"),
+                error.contains("estimated meter values of `roof` below `farm` in 2 epoch(s)"),
                 is_told,
                 "{buyer}: {error}"
             );

@@ -21,6 +21,7 @@ mod format;
 mod group;
 mod history;
 mod journals;
+pub(crate) mod meter_history;
 mod metered;
 pub(crate) mod observations;
 mod pass;

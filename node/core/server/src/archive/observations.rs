@@ -6,7 +6,6 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use ledger::base::canonical::Canonical as _;
-use ledger::model::estimate::Estimates;
 use ledger::model::merit_order::Reason;
 use ledger::model::seal::Seal;
 use ledger::model::statement::MeterSide;
@@ -15,14 +14,22 @@ use ledger::{ContractId, Epoch, Label, Ledger};
 use raft::AttachmentError;
 
 use super::journals::MOST_BYTES;
+use super::meter_history::{Booking, MeterHistory, net_energy};
 use super::pass::EpochData;
 use super::{Archive, format};
+use crate::base::epoch_set::EpochSet;
 
-/// A meter's value in one epoch.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Metered {
-    pub(crate) has_energy: bool,
-    pub(crate) is_estimate: bool,
+/// Once the histories take this many bytes, those that exceed their share are dropped. So they never take more than twice as much.
+const MAX_HISTORY_BYTES: usize = 16 << 20;
+
+#[derive(Debug, Default)]
+struct WatchedMeter {
+    /// The epochs that go into its history.
+    history_epochs: EpochSet,
+    /// The epochs in which its energy is noted.
+    energy_epochs: EpochSet,
+    /// `None` if it isn't wanted, or has grown too large.
+    history: Option<MeterHistory>,
 }
 
 /// The sealed epochs in which a lifetime cap may have limited a contract.
@@ -40,13 +47,12 @@ pub struct Observations {
     window: Range<u64>,
     /// The window's epochs that have statements.
     booked: Vec<Epoch>,
-    meters: BTreeMap<u32, Vec<Option<Metered>>>,
+    meters: BTreeMap<u32, WatchedMeter>,
+    history_bytes: usize,
+    with_energy: EpochSet,
     owners: BTreeSet<u32>,
     capped: BTreeMap<ContractId, CappedEpochs>,
 }
-
-/// The watched meters' net energy and estimates in one epoch.
-type Sums = BTreeMap<u32, (i128, Estimates)>;
 
 impl Observations {
     pub(crate) fn new(ledger: &Ledger, window: Range<u64>) -> Observations {
@@ -57,13 +63,29 @@ impl Observations {
                 .collect(),
             window,
             meters: BTreeMap::new(),
+            history_bytes: 0,
+            with_energy: EpochSet::default(),
             owners: BTreeSet::new(),
             capped: BTreeMap::new(),
         }
     }
 
-    pub(crate) fn watch_meter(&mut self, meter: u32) {
-        self.meters.insert(meter, vec![None; self.window.clone().count()]);
+    pub(crate) fn window(&self) -> Range<u64> {
+        self.window.clone()
+    }
+
+    pub(crate) fn watch_meter(&mut self, meter: u32, epochs: &EpochSet) {
+        let watched = self.meters.entry(meter).or_default();
+        watched.history_epochs.include(epochs);
+        watched.history = Some(MeterHistory::default());
+    }
+
+    pub(crate) fn watch_energy(&mut self, meter: u32, epochs: &EpochSet) {
+        self.meters
+            .entry(meter)
+            .or_default()
+            .energy_epochs
+            .include(epochs);
     }
 
     pub(crate) fn watch_cap(&mut self, owner: u32, version: &ContractId) {
@@ -84,9 +106,14 @@ impl Observations {
         self.booked.binary_search(&epoch).is_ok()
     }
 
-    /// A watched meter's value for each epoch of the window.
-    pub(crate) fn values(&self, meter: u32) -> &[Option<Metered>] {
-        self.meters.get(&meter).map_or(&[], Vec::as_slice)
+    /// A watched meter's history; `None` if it has too many labels or gaps.
+    pub(crate) fn history(&self, meter: u32) -> Option<&MeterHistory> {
+        self.meters.get(&meter)?.history.as_ref()
+    }
+
+    /// The epochs in which a meter whose energy is watched has any.
+    pub(crate) fn with_energy(&self) -> &EpochSet {
+        &self.with_energy
     }
 
     /// The epochs in which its cap may have limited a watched contract.
@@ -113,11 +140,11 @@ impl Observations {
         let Some(book) = ledger.resident_epoch(epoch) else {
             return;
         };
-        let mut sums = Sums::new();
+        let mut bookings = Vec::new();
         for row in book.rows() {
-            self.add_row(&mut sums, &row, book.label(&row));
+            self.add_row(&mut bookings, &row, book.label(&row));
         }
-        self.add_sums(epoch, sums);
+        self.add_bookings(epoch.get(), bookings);
 
         let owners = self
             .owners
@@ -130,11 +157,11 @@ impl Observations {
     }
 
     fn add_archived(&mut self, epoch: Epoch, tables: &[Bytes]) -> io::Result<()> {
-        let mut sums = Sums::new();
+        let mut bookings = Vec::new();
         let mut newest_seals = BTreeMap::new();
         for [statements, seals] in tables.as_chunks::<2>().0 {
             for (row, label) in format::rows(&format::open(statements, "statements", epoch)?)? {
-                self.add_row(&mut sums, &row, label.as_ref());
+                self.add_row(&mut bookings, &row, label.as_ref());
             }
             if !self.owners.is_empty() {
                 let table = format::open(seals, "seals", epoch)?;
@@ -146,34 +173,54 @@ impl Observations {
             }
         }
 
-        self.add_sums(epoch, sums);
+        self.add_bookings(epoch.get(), bookings);
         for content in newest_seals.values() {
             self.add_seal(&Seal::from_bytes(content.data()).map_err(io::Error::other)?);
         }
         Ok(())
     }
 
-    fn add_row(&self, sums: &mut Sums, row: &Row, label: Option<&Label>) {
+    fn add_row(&self, bookings: &mut Vec<Booking>, row: &Row, label: Option<&Label>) {
         let (meter, drawn) = match row.meter() {
             Some(MeterSide::From) => (row.from, -row.energy),
             Some(MeterSide::To) => (row.to, row.energy),
             None => return,
         };
-        if self.meters.contains_key(&meter) {
-            let (sum, estimates) = sums.entry(meter).or_default();
-            *sum += i128::from(drawn);
-            estimates.add(label.map_or("", Label::as_str), drawn);
+
+        if let Some(label) = label
+            && self.meters.contains_key(&meter)
+        {
+            bookings.push(Booking {
+                meter,
+                order: bookings.len(),
+                label: label.clone(),
+                drawn,
+            });
         }
     }
 
-    fn add_sums(&mut self, epoch: Epoch, sums: Sums) {
-        let place = (epoch.get() - self.window.start) as usize;
-        for (meter, (sum, estimates)) in sums {
-            if let Some(values) = self.meters.get_mut(&meter) {
-                values[place] = Some(Metered {
-                    has_energy: sum != 0,
-                    is_estimate: estimates.any(),
-                });
+    fn add_bookings(&mut self, epoch: u64, mut bookings: Vec<Booking>) {
+        let share = MAX_HISTORY_BYTES / self.meters.len().max(1);
+        bookings.sort_by_key(|booking| booking.meter);
+        for own in bookings.chunk_by_mut(|one, other| one.meter == other.meter) {
+            let Some(watched) = self.meters.get_mut(&own[0].meter) else {
+                continue;
+            };
+            if watched.energy_epochs.contains(epoch) && net_energy(own) != 0 {
+                self.with_energy.push(epoch);
+            }
+
+            if let Some(history) = &mut watched.history
+                && watched.history_epochs.contains(epoch)
+            {
+                self.history_bytes -= history.bytes();
+                history.add(epoch, own);
+                let bytes = history.bytes();
+                if bytes > share && self.history_bytes + bytes > MAX_HISTORY_BYTES {
+                    watched.history = None;
+                } else {
+                    self.history_bytes += bytes;
+                }
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Configuration, the interfaces to the environment, the stream protocol and console output.
 
 pub mod config;
+pub(crate) mod epoch_set;
 pub mod output;
 pub mod seams;
 

@@ -43,7 +43,7 @@ async function diagnose(assetId, period) {
   } catch (error) {
     // A proxy may pass the request to a node of an older release.
     if (error.code === 'unknown_action') return []
-    return [{ warning: true, message: `the PPAs weren’t checked for missing or estimated values of their partners. ${error.message}` }]
+    return [{ warning: true, message: `the PPAs weren’t checked for missing or estimated meter values. ${error.message}` }]
   }
 }
 

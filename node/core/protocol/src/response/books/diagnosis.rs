@@ -10,6 +10,12 @@ use serde::{Deserialize, Serialize};
 pub struct Diagnosis {
     pub contract_id: String,
     pub causes: Vec<Cause>,
+    /// Whether the PPA is active in some epoch of the period.
+    #[serde(default)]
+    pub active: bool,
+    /// The period's epochs before this one have ended, and were checked for missing values. Absent if the bill isn't for payment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checked_before: Option<u64>,
 }
 
 /// One reason why a PPA may have delivered another amount than expected.
@@ -17,7 +23,8 @@ pub struct Diagnosis {
 #[schemars(inline)]
 #[doc(hidden)]
 pub struct Cause {
-    /// `missing_values`, `estimated_values`, `cap_has_room`, `cap_unchecked`, `firm_unsealed`, `cap_used_up` or `dates`. More may be added.
+    /// `missing_values`, `estimated_values`, `cleared_values`, `values_unchecked`, `awaits_approval`, `proposed`, `cap_has_room`,
+    /// `cap_unchecked`, `firm_unsealed`, `cap_used_up` or `dates`. More may be added.
     pub code: String,
     /// Whether it needs a remedy. Otherwise it may be intended.
     pub warning: bool,
@@ -28,6 +35,10 @@ pub struct Cause {
 impl Cause {
     /// The code of a PPA that covers only some of the epochs with energy.
     pub const DATES: &str = "dates";
+    pub const MISSING_VALUES: &str = "missing_values";
+    pub const ESTIMATED_VALUES: &str = "estimated_values";
+    /// The code of a new PPA that the billed side hasn't signed.
+    pub const PROPOSED: &str = "proposed";
 
     pub fn warning(code: &str, message: String) -> Cause {
         Cause {

@@ -51,7 +51,7 @@ fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing
 }
 
 /// Whether the reader may see a pending action, which may hold values or terms: its signers may, and those who must decide on it.
-fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missing: &Missing) -> bool {
+pub(crate) fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     reader.passes(ledger, |key| {
         access.admins().contains(key)

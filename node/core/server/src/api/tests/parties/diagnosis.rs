@@ -1,5 +1,6 @@
 //! What the diagnosis of a bill tells a buyer about its seller, a rival and a stranger.
 
+use ledger::model::contract::ppa::Replacement;
 use serde_json::json;
 
 use super::*;
@@ -64,8 +65,11 @@ fn a_buyers_diagnosis_is_the_same_whatever_a_rival_or_a_stranger_reports() {
         let client = cluster(rivals_upstream);
         report(&client, SELLER, FUTURE + 1, -7, "l");
         let expected = diagnosis(&client, Counterparty);
-        assert!(expected.contains("brook"), "{expected}");
-        for secret in ["far/", "creek", "probe", "_values"] {
+        assert!(
+            expected.contains("brook") && expected.contains("the PPA `probe` awaits"),
+            "{expected}"
+        );
+        for secret in ["far/", "creek", "_values"] {
             assert!(!expected.contains(secret), "{expected}");
         }
         assert!(diagnosis(&client, ReaderOfAll).contains("lacks meter values of `far/barn`"));
@@ -89,4 +93,51 @@ fn a_buyer_learns_of_its_sellers_gap_but_not_its_value() {
     let expected = diagnosis(&client, Counterparty);
     report(&client, SELLER, FUTURE + 1, -900, "l");
     assert_eq!(diagnosis(&client, Counterparty), expected);
+}
+
+#[test]
+fn an_unreadable_meter_is_reported_under_the_partners_name() {
+    let client = cluster(None);
+    let link = Action::UpsertAssetFrom {
+        asset: id("coop/turbine"),
+        kind: None,
+        rule: under(SELLER),
+        metadata: [].into(),
+        valid_from: epoch(FUTURE),
+    };
+    client.must(&OperatorOfAll.key(), link);
+    report(&client, SELLER, FUTURE + 1, 2, "l");
+
+    let found = diagnosis(&client, Counterparty);
+    assert!(
+        found.contains("of `coop/weir` in 1 epoch") && !found.contains("turbine"),
+        "{found}"
+    );
+    assert!(diagnosis(&client, ReaderOfAll).contains("of `coop/turbine` below `coop/weir` in 1 epoch"));
+}
+
+#[test]
+fn what_waits_is_reported_if_it_reaches_the_period_and_is_readable() {
+    let client = cluster(None);
+    for (from, is_reported) in [(FUTURE + 2, false), (FUTURE + 1, true)] {
+        let replacement = Replacement {
+            contract: "brook".parse().expect("an id"),
+            new_id: "dearer".parse().expect("an id"),
+            price: MicroCurrency::new(9).expect("small"),
+            energy: Wh::new(10).expect("small"),
+            valid_from: Some(epoch(from)),
+            drop_later: false,
+        };
+        client.must(&Operator.key(), Action::ReplaceContract { replacement });
+        client.must(
+            &FarOperator.key(),
+            propose(terms(&format!("offer{from}"), STRANGER, BUYER, from)),
+        );
+
+        let found = diagnosis(&client, Counterparty);
+        for part in ["a change of the PPA `brook`", r#""code":"proposed""#] {
+            assert_eq!(found.contains(part), is_reported, "{found}");
+        }
+        assert!(!diagnosis(&client, ReaderOfAll).contains("a change of"));
+    }
 }

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use ledger::AssetId;
 use ledger::base::units::EPOCHS;
-use ledger::model::by_epoch::ByEpoch;
 use ledger::model::contract::ppa::Ppa;
 use ledger::model::contract::{Contract, Delivery, Direction, Record, Terms};
 use ledger::query::listing::Listing;
-use ledger::{AssetId, Epoch};
+
+use crate::base::epoch_set::EpochSet;
 
 pub(super) struct Deal<'a> {
     pub(super) ppa: Ppa<'a>,
@@ -17,9 +18,8 @@ pub(super) struct Deal<'a> {
     pub(super) buyer: &'a AssetId,
     /// The energy that it has delivered in all epochs, in watt-hours.
     pub(super) delivered: i128,
-    /// Ascending, and never empty.
-    active: Vec<Range<u64>>,
-    priorities: ByEpoch<i64>,
+    /// Never empty.
+    pub(super) active: EpochSet,
 }
 
 impl<'a> Deal<'a> {
@@ -32,7 +32,7 @@ impl<'a> Deal<'a> {
             if !assets.contains(&terms.asset) && !assets.contains(&terms.partner) {
                 continue;
             }
-            let active = Vec::from_iter(record.served_within(0..EPOCHS).filter(|range| !range.is_empty()));
+            let active = EpochSet::from_iter(record.served_within(0..EPOCHS));
             if active.is_empty() {
                 continue;
             }
@@ -49,7 +49,6 @@ impl<'a> Deal<'a> {
                 buyer,
                 delivered: *balanced,
                 active,
-                priorities: ppa.priorities(),
             });
         }
         deals
@@ -74,47 +73,15 @@ impl<'a> Deal<'a> {
 
     /// From its first active epoch to its last.
     pub(super) fn span(&self) -> Range<u64> {
-        self.active[0].start..self.active[self.active.len() - 1].end
-    }
-
-    pub(super) fn active_epochs(&self, within: &Range<u64>) -> impl DoubleEndedIterator<Item = u64> {
-        let parts = self.active.iter();
-        parts.flat_map(|part| part.start.max(within.start)..part.end.min(within.end))
+        self.active.span()
     }
 
     pub(super) fn is_active_within(&self, epochs: &Range<u64>) -> bool {
-        self.active_epochs(epochs).next().is_some()
-    }
-
-    pub(super) fn is_active_in(&self, epoch: u64) -> bool {
-        self.active.iter().any(|part| part.contains(&epoch))
+        !self.active.within(epochs.clone()).is_empty()
     }
 
     pub(super) fn is_in_pool(&self) -> bool {
         matches!(self.terms.delivery, Delivery::Shared { .. })
-    }
-
-    /// Whether it can take energy before a competing PPA does.
-    pub(super) fn precedes(&self, other: &Deal<'_>, epoch: u64) -> bool {
-        if !self.is_active_in(epoch) {
-            return false;
-        }
-        let epoch = Epoch::new(epoch).unwrap_or_default();
-        let rank = self.priorities.at(epoch).cmp(other.priorities.at(epoch));
-        if rank.is_ne() {
-            return rank.is_lt();
-        }
-
-        // Owners of equal rank take turns at being first.
-        if self.terms.asset != other.terms.asset {
-            return true;
-        }
-        match (self.terms.delivery, other.terms.delivery) {
-            // A dynamic key depends on the needs of the whole pool, and a fixed key on none of them.
-            (Delivery::Shared { share: None }, Delivery::Shared { share: None }) => true,
-            (Delivery::Shared { share: Some(_) }, Delivery::Shared { share: Some(_) }) => false,
-            _ => self.ppa.age() < other.ppa.age(),
-        }
     }
 
     /// Whether its lifetime cap allows another delivery; `None` without a cap.

@@ -3,28 +3,37 @@
 //! A node has to find that out, because a buyer may not read its seller's values. The response says when a partner's values are
 //! missing or estimated, and never what they are. Nothing here affects a bill or its finality.
 //!
+//! The rule for values is that every meter that the bill depends on needs a measured value in every ended epoch in which it counts.
+//!
 //! ```text
-//! PPAs ─ Case ─ Survey ─ one pass over the epochs ─ Findings ─ dry runs ─ causes in words
+//! Case ─ Sides ─ Survey ─ one pass over the epochs ─ Flaws, Findings ─ dry runs ─ causes in words
 //! ```
 
+mod budget;
 mod case;
 mod deal;
 mod findings;
+mod flaws;
 mod gaps;
-mod party;
+mod sides;
+mod survey;
+mod waiting;
 mod wording;
 
 use std::time::Duration;
 
 use ledger::model::contract::Delivery;
-use ledger::{AssetId, Epoch, Ledger};
+use ledger::{AssetId, ContractId, Epoch, Ledger};
 use protocol::request;
 use protocol::response::books::diagnosis::Diagnosis;
 use tokio::time::Instant;
 
-use self::case::{Case, Survey};
+use self::case::Case;
 use self::deal::Deal;
 use self::findings::Findings;
+use self::flaws::Flaws;
+use self::sides::Sides;
+use self::survey::Survey;
 use self::wording::Resealing;
 use super::bill::{asset_and_period, period_too_large};
 use crate::api::http::spec::ReadScope;
@@ -64,49 +73,84 @@ async fn diagnose(
     let clock = clock.map_err(|error| request.params.invalid(error.field, error.expected))?;
     let ledger = request.ledger().read_copy();
     let ppas = ledger.list_ppas(None);
-    let case = raft::block_in_place(|| Case::new(&ledger, &ppas, request.reader, asset, period.range()));
-    let findings = investigate(request, &case).await?;
+    let current = request.backend.clock().get() / epoch_ms(request);
+    let case =
+        raft::block_in_place(|| Case::new(&ledger, &ppas, request.reader, asset, period.range(), current));
+
+    let mut sides = Sides::default();
+    let mut flaws = Flaws::default();
+    let mut findings = Vec::from_iter(case.deals.iter().map(|_| Findings::default()));
+    let is_checked = is_for_payment(&case);
+    if is_checked && !case.deals.is_empty() {
+        sides = raft::block_in_place(|| Sides::of(&case, &case.period));
+        (flaws, findings) = investigate(request, &case, &sides).await?;
+        excuse_nights(request, &case, &mut flaws).await?;
+    }
+    let mut waiting = raft::block_in_place(|| waiting::of(&case, &sides));
 
     let deadline = Instant::now() + CHECKING;
     let time = |epoch| clock.show(epoch);
+    let diagnosis = |id: &ContractId, active, causes| Diagnosis {
+        contract_id: id.to_string(),
+        causes,
+        active,
+        checked_before: is_checked.then_some(case.ended().end),
+    };
     let mut diagnoses = Vec::new();
-    for (deal, found) in case.deals.iter().zip(&findings) {
+    let about_values = wording::flaws(&case, &flaws, &time);
+    for ((deal, found), mut causes) in case.deals.iter().zip(&findings).zip(about_values) {
+        let id = &deal.terms.id;
         let resealing = try_resealing(request, deal, &found.capped, deadline).await?;
-        let mut causes = wording::warnings(&case, deal, found, resealing, &time);
-        causes.extend(wording::notes(&case, deal, found, &time));
-        if !causes.is_empty() || deal.is_active_within(&case.period) {
-            diagnoses.push(Diagnosis {
-                contract_id: deal.terms.id.to_string(),
-                causes,
-            });
+        causes.extend(wording::warnings(&case, deal, found, resealing, &time));
+        for what in waiting.remove(id).unwrap_or_default() {
+            causes.push(wording::waiting(id, what));
         }
+        causes.extend(wording::notes(&case, deal, found, &time));
+
+        let is_active = deal.is_active_within(&case.period);
+        if is_active || !causes.is_empty() {
+            diagnoses.push(diagnosis(id, is_active, causes));
+        }
+    }
+
+    for (id, all) in waiting {
+        let causes = all.into_iter().map(|what| wording::waiting(id, what));
+        diagnoses.push(diagnosis(id, false, causes.collect()));
     }
     Ok(diagnoses)
 }
 
-async fn investigate<'a>(request: &ApiRequest, case: &Case<'a>) -> Result<Vec<Findings<'a>>, ApiError> {
-    if !is_for_payment(case) {
-        return Ok(case.deals.iter().map(|_| Findings::default()).collect());
-    }
-    let period = &case.period;
-    let survey =
-        raft::block_in_place(|| case.survey(period)).map_err(|why| period_too_large(request, why))?;
-    let mut findings = observe(request, case, survey).await?;
+async fn investigate<'a>(
+    request: &ApiRequest,
+    case: &Case<'a>,
+    sides: &Sides<'a>,
+) -> Result<(Flaws<'a>, Vec<Findings>), ApiError> {
+    let survey = raft::block_in_place(|| Survey::plan(case, sides, &case.period));
+    let mut survey = survey.map_err(|why| period_too_large(request, why))?;
+    request.backend.observe(&mut survey.observations).await?;
 
-    // It takes several days to recognise a night, so the gaps of a short period get a second look.
+    Ok(raft::block_in_place(|| {
+        let flaws = Flaws::of(&survey, epoch_ms(request), case.current);
+        (flaws, findings::of(case, &survey.observations))
+    }))
+}
+
+/// It takes several days to recognise a night, so the gaps of a short period get a second look.
+async fn excuse_nights(request: &ApiRequest, case: &Case<'_>, flaws: &mut Flaws<'_>) -> Result<(), ApiError> {
     let day = gaps::DAY_MS / epoch_ms(request);
-    let wider = period.start.saturating_sub(day)..period.end + day;
-    let is_short = period.end - period.start < 2 * day && wider.end - wider.start <= MOST_EPOCHS;
-    if is_short
-        && findings.iter().any(|found| !found.missing.is_empty())
-        && let Ok(survey) = raft::block_in_place(|| case.survey(&wider))
-    {
-        let second_look = observe(request, case, survey).await?;
-        for (found, again) in findings.iter_mut().zip(second_look) {
-            found.missing = again.missing;
-        }
+    let ended = case.ended();
+    let wider = ended.start.saturating_sub(day)..ended.end + day;
+    let is_short = ended.end - ended.start < 2 * day && wider.end - wider.start <= MOST_EPOCHS;
+    if !is_short || flaws.missing.is_empty() {
+        return Ok(());
     }
-    Ok(findings)
+
+    let survey = raft::block_in_place(|| Survey::plan(case, &Sides::of(case, &wider), &wider));
+    if let Ok(mut survey) = survey {
+        request.backend.observe(&mut survey.observations).await?;
+        raft::block_in_place(|| flaws.confirm_missing(&Flaws::of(&survey, epoch_ms(request), case.current)));
+    }
+    Ok(())
 }
 
 /// The amounts of a study or a community are on other documents, which have their own checks of the meters.
@@ -115,20 +159,7 @@ fn is_for_payment(case: &Case<'_>) -> bool {
         let mut versions = case.deals.iter().flat_map(|deal| deal.ppa.versions());
         return versions.any(|terms| terms.price.get() != 0);
     }
-    !case.deals.is_empty() && !case.ledger.is_study_asset(case.asset)
-}
-
-async fn observe<'a>(
-    request: &ApiRequest,
-    case: &Case<'a>,
-    mut survey: Survey<'a>,
-) -> Result<Vec<Findings<'a>>, ApiError> {
-    request.backend.observe(&mut survey.observations).await?;
-    let epoch_ms = epoch_ms(request);
-    let current = request.backend.clock().get() / epoch_ms;
-    Ok(raft::block_in_place(|| {
-        findings::of(case, &survey, epoch_ms, current)
-    }))
+    !case.ledger.is_study_asset(case.asset)
 }
 
 /// A seal's reason `fulfilled` stays even where there was nothing to deliver, so only a dry run can tell.

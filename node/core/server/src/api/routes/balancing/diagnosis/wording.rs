@@ -1,12 +1,18 @@
 //! Puts findings into words. The node does that, so that the command and the web page say the same.
 
+use std::collections::BTreeMap;
+
 use billing::money::decimal;
+use ledger::ContractId;
 use protocol::id_text::quoted_id;
 use protocol::response::books::diagnosis::Cause;
 
 use super::case::Case;
 use super::deal::Deal;
-use super::findings::{Epochs, Findings, Flawed};
+use super::findings::Findings;
+use super::flaws::{Flawed, Flaws};
+use super::waiting::Waiting;
+use crate::base::epoch_set::EpochSet;
 
 /// The maximum number of assets that one cause names.
 const MAX_NAMED: usize = 3;
@@ -24,35 +30,97 @@ pub(super) enum Resealing {
     Unchecked,
 }
 
+/// The warnings about meter values, for each of the case's PPAs.
+pub(super) fn flaws(case: &Case<'_>, flaws: &Flaws<'_>, time: ShowTime<'_>) -> Vec<Vec<Cause>> {
+    let kinds = [
+        (
+            &flaws.missing,
+            Cause::MISSING_VALUES,
+            "lacks",
+            "They count as 0. Have them imported or sent, and then seal and bill again",
+        ),
+        (
+            &flaws.estimated,
+            Cause::ESTIMATED_VALUES,
+            "rests on estimated",
+            "Once measured values are imported or sent, seal and bill again",
+        ),
+        (
+            &flaws.cleared,
+            "cleared_values",
+            "rests on cleared",
+            "Have the right values imported, or 0 if there was no energy, and then seal and bill again",
+        ),
+    ];
+
+    let mut causes = vec![Vec::new(); case.deals.len()];
+    for (all, code, verb, remedy) in kinds {
+        let mut by_deal = BTreeMap::<_, Vec<_>>::new();
+        for flawed in all {
+            by_deal.entry(flawed.deal).or_default().push(flawed);
+        }
+
+        for (place, flawed) in by_deal {
+            let deal = &case.deals[place];
+            let id = quoted_id(&deal.terms.id);
+            let message = format!(
+                "the PPA {id} {verb} meter values of {}. {remedy}",
+                list(deal, &flawed, time)
+            );
+            causes[place].push(Cause::warning(code, message));
+        }
+    }
+
+    if flaws.is_partial
+        && let Some(place) = case
+            .deals
+            .iter()
+            .position(|deal| deal.is_active_within(&case.period))
+    {
+        let message = "the bill depends on too many meters or values to check them all, so only the nearest were checked. \
+                       A shorter period may help";
+        causes[place].push(Cause::warning("values_unchecked", message.to_owned()));
+    }
+    causes
+}
+
+pub(super) fn waiting(id: &ContractId, waiting: Waiting) -> Cause {
+    let id = quoted_id(id);
+    let subject = match waiting {
+        Waiting::Signed => format!("the PPA {id}"),
+        Waiting::Offered => format!("the offered PPA {id}"),
+        Waiting::Change => format!("a change of the PPA {id}"),
+        Waiting::RivalChange => format!("a change of a PPA that competes with {id}"),
+        Waiting::NewRival => format!("a new PPA that competes with {id}"),
+    };
+    let code = match waiting {
+        Waiting::Signed | Waiting::Change | Waiting::RivalChange => "awaits_approval",
+        Waiting::Offered | Waiting::NewRival => Cause::PROPOSED,
+    };
+
+    let message = format!(
+        "{subject} awaits approval, and can still change this bill. Have it approved or withdrawn, and then seal and bill again; \
+         `gridseal ppa list` and `gridseal pending` show what waits"
+    );
+    Cause::warning(code, message)
+}
+
 pub(super) fn warnings(
     case: &Case<'_>,
     deal: &Deal<'_>,
-    found: &Findings<'_>,
+    found: &Findings,
     resealing: Resealing,
     time: ShowTime<'_>,
 ) -> Vec<Cause> {
     let id = quoted_id(&deal.terms.id);
     let mut causes = Vec::new();
 
-    if !found.missing.is_empty() {
-        let message = format!(
-            "the PPA {id} lacks meter values of {}. They count as 0. Have them imported or sent, and then seal and bill again",
-            list(&found.missing, time)
-        );
-        causes.push(Cause::warning("missing_values", message));
-    }
-    if !found.estimated.is_empty() {
-        let message = format!(
-            "the PPA {id} rests on estimated meter values of {}. Once measured values are imported or sent, seal and bill again",
-            list(&found.estimated, time)
-        );
-        causes.push(Cause::warning("estimated_values", message));
-    }
-    if let Some(epochs) = found.unsealed {
+    if !found.unsealed.is_empty() {
+        let span = found.unsealed.span();
         let message = format!(
             "the firm PPA {id} is not billed {}, which have no meter values and were never sealed. {}",
-            during(epochs, time),
-            seal(epochs.first, epochs.last)
+            during(&found.unsealed, time),
+            seal(span.start, span.end - 1)
         );
         causes.push(Cause::warning("firm_unsealed", message));
     }
@@ -82,12 +150,7 @@ pub(super) fn warnings(
     causes
 }
 
-pub(super) fn notes(
-    case: &Case<'_>,
-    deal: &Deal<'_>,
-    found: &Findings<'_>,
-    time: ShowTime<'_>,
-) -> Vec<Cause> {
+pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: ShowTime<'_>) -> Vec<Cause> {
     let id = quoted_id(&deal.terms.id);
     let asset = quoted_id(case.asset);
     let mut causes = Vec::new();
@@ -115,32 +178,31 @@ pub(super) fn notes(
     causes
 }
 
-fn list(flawed: &[Flawed<'_>], time: ShowTime<'_>) -> String {
+fn list(deal: &Deal<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
     let mut parts = Vec::new();
     for one in flawed.iter().take(MAX_NAMED) {
-        let role = if one.is_rival {
-            ", which competes for the same energy,"
-        } else {
-            ""
-        };
-        parts.push(format!(
-            "{}{role} {}",
-            quoted_id(one.asset),
-            during(one.epochs, time)
-        ));
+        let mut name = quoted_id(&one.name);
+        if one.name != *one.side {
+            name += &format!(" below {}", quoted_id(one.side));
+        }
+        if one.side != deal.seller && one.side != deal.buyer {
+            name += ", which can affect it through other PPAs,";
+        }
+        parts.push(format!("{name} {}", during(&one.epochs, time)));
     }
+
     if flawed.len() > MAX_NAMED {
         parts.push(format!("{} more", flawed.len() - MAX_NAMED));
     }
     parts.join("; and of ")
 }
 
-fn during(epochs: Epochs, time: ShowTime<'_>) -> String {
+fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
     format!(
         "in {} epoch(s) between {} and {}",
-        epochs.count,
-        time(epochs.first),
-        time(epochs.last + 1)
+        epochs.len(),
+        time(epochs.span().start),
+        time(epochs.span().end)
     )
 }
 

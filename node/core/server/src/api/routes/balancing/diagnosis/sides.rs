@@ -1,0 +1,134 @@
+//! Follows the PPAs from the billed asset to all sides whose values can change its bill.
+//!
+//! The merit order is ignored, because pools and resales let a later PPA affect an earlier one. Beyond the partners, the search stops at
+//! what the reader may not read, so those values are never examined.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use ledger::{AssetId, ROOT};
+
+use super::budget::{Budget, Exhausted};
+use super::case::Case;
+use super::deal::Deal;
+use crate::api::reader::Part;
+use crate::base::epoch_set::EpochSet;
+
+/// The maximum work of the search, in PPAs that are scanned.
+const MAX_WORK: usize = 16_000_000;
+/// The work of following a PPA for one range of epochs.
+const STEP_WORK: usize = 16;
+
+/// The bill depends on a side in some epochs.
+#[derive(Clone)]
+pub(super) struct Dependency<'a> {
+    pub(super) side: &'a AssetId,
+    /// The place among the case's PPAs of the one that leads there.
+    pub(super) deal: usize,
+    /// The epochs in which all PPAs on the way are active, and no shorter way is.
+    pub(super) epochs: EpochSet,
+}
+
+#[derive(Default)]
+pub(super) struct Sides<'a> {
+    /// The nearest come first.
+    pub(super) dependencies: Vec<Dependency<'a>>,
+    /// All epochs in which each side counts.
+    pub(super) epochs: BTreeMap<&'a AssetId, EpochSet>,
+    /// The sides that both buy and sell.
+    pub(super) resellers: BTreeSet<&'a AssetId>,
+    /// For each partner, the unreadable assets that compete with the billed one for it.
+    pub(super) hidden_rivals: BTreeMap<&'a AssetId, BTreeSet<&'a AssetId>>,
+    pub(super) is_partial: bool,
+}
+
+impl<'a> Sides<'a> {
+    pub(super) fn of(case: &Case<'a>, window: &Range<u64>) -> Sides<'a> {
+        let mut sides = Sides::default();
+        sides.is_partial = sides.search(case, window).is_err();
+        sides
+    }
+
+    /// Searches breadth first. Each level scans the ledger's PPAs, which is cheaper than indexing them all.
+    fn search(&mut self, case: &Case<'a>, window: &Range<u64>) -> Result<(), Exhausted> {
+        let mut level = Vec::new();
+        for (place, deal) in case.deals.iter().enumerate() {
+            for side in [case.asset, deal.other_side(case.asset)] {
+                if deal.depends_on(side) {
+                    level.extend(self.reach(side, place, &deal.active.within(window.clone())));
+                }
+            }
+        }
+
+        let mut budget = Budget(MAX_WORK);
+        while !level.is_empty() {
+            let assets = BTreeSet::from_iter(level.iter().map(|dependency| dependency.side));
+            let deals = Deal::involving(case.ppas, &assets);
+            let mut by_side = BTreeMap::from_iter(assets.into_iter().map(|side| (side, Vec::new())));
+            for deal in deals.iter().filter(|deal| deal.is_active_within(window)) {
+                for side in [deal.seller, deal.buyer] {
+                    if let Some(own) = by_side.get_mut(side) {
+                        own.push(deal);
+                    }
+                }
+            }
+            for (side, deals) in &by_side {
+                self.classify(case, side, deals);
+            }
+            self.dependencies.extend(level.iter().cloned());
+            budget.spend(case.ppas.len())?;
+
+            for from in std::mem::take(&mut level) {
+                for deal in &by_side[from.side] {
+                    let side = deal.other_side(from.side);
+                    let epochs = from.epochs.intersection(&deal.active);
+                    let known = self.epochs.get(side).map_or(0, |known| known.ranges().len());
+                    budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known)?;
+
+                    if deal.depends_on(side) && case.may_read(Part::Whole, side) {
+                        level.extend(self.reach(side, from.deal, &epochs));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` if the side already counts in all these epochs.
+    fn reach(&mut self, side: &'a AssetId, deal: usize, epochs: &EpochSet) -> Option<Dependency<'a>> {
+        let known = self.epochs.entry(side).or_default();
+        let epochs = epochs.without(known);
+        if epochs.is_empty() || *side == *ROOT {
+            return None;
+        }
+
+        known.include(&epochs);
+        Some(Dependency { side, deal, epochs })
+    }
+
+    /// Notes what a side's PPAs say about the meters at and below it.
+    fn classify(&mut self, case: &Case<'a>, side: &'a AssetId, deals: &[&Deal<'a>]) {
+        let mut buyers = BTreeSet::new();
+        let mut sellers = BTreeSet::new();
+        for deal in deals {
+            if deal.seller == side {
+                buyers.insert(deal.buyer);
+            } else {
+                sellers.insert(deal.seller);
+            }
+        }
+
+        // A second look at the days around the period must not turn a forgotten meter into a reseller.
+        let in_period = || deals.iter().filter(|deal| deal.is_active_within(&case.period));
+        if in_period().any(|deal| deal.seller == side) && in_period().any(|deal| deal.buyer == side) {
+            self.resellers.insert(side);
+        }
+
+        for mut rivals in [buyers, sellers] {
+            if rivals.contains(case.asset) {
+                rivals.retain(|rival| !case.may_read(Part::Whole, rival));
+                self.hidden_rivals.entry(side).or_default().extend(rivals);
+            }
+        }
+    }
+}
