@@ -354,7 +354,9 @@ fn a_second_correction_is_pointed_out_and_can_be_billed_once() {
     trade(&cluster, &[1], &[NOVEMBER], 1000);
     let warning = [
         "with corrections: 0.00",
-        "--from 1992764 --to 1995643 and the same --since",
+        "the month 2026-11 has changed by 0.15",
+        "bill ann --month 2026-11 --zone Europe/Berlin",
+        "compared back to 2026-11-01",
     ];
     assert_says(bill(&cluster, "2027-01", "jan", &["--since", &dec]), 0, &warning);
     // 1 kWh costs 0.25, of which 0.10 are billed.

@@ -36,13 +36,18 @@ fn book(cluster: &Cluster, meter: &str, epochs: impl IntoIterator<Item = u64>, k
     );
 }
 
-/// The codes of all causes on the first day.
-fn codes(cluster: &Cluster, asset: &str) -> String {
-    let found = cluster.ok(
+/// The diagnosis of the first hour.
+fn diagnosis(cluster: &Cluster, asset: &str) -> Value {
+    cluster.ok(
         1,
         "balancing.diagnosis",
-        &json!({"assetId": asset, "from": FIRST, "to": FIRST + 95}),
-    );
+        &json!({"assetId": asset, "from": FIRST, "to": FIRST + 3}),
+    )
+}
+
+/// The codes of its causes.
+fn codes(cluster: &Cluster, asset: &str) -> String {
+    let found = diagnosis(cluster, asset);
     let causes = found
         .as_array()
         .expect("a list")
@@ -93,8 +98,12 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
         );
         book(cluster, &owner, 0..2, -1);
         book(cluster, &partner, 1..3, 1);
-        let reported = [partner, owner].map(|billed| codes(cluster, &billed).contains("missing_values"));
-        assert_eq!(reported, deciding, "{delivery} {direction}");
+        for billed in [&owner, &partner] {
+            let found = diagnosis(cluster, billed).to_string();
+            let mentions =
+                [&owner, &partner].map(|meter| found.matches(&format!("of `{meter}` in 2 ")).count());
+            assert_eq!(mentions, deciding.map(usize::from), "{found}");
+        }
     }
 
     for (buyer, epochs) in [("first", 0..4), ("second", 0..2), ("third", 0..4)] {
@@ -104,7 +113,7 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
     book(cluster, "weir", 0..4, -2);
     assert_eq!(
         [codes(cluster, "first"), codes(cluster, "third")],
-        ["", "missing_values"]
+        ["missing_values"; 2]
     );
 
     // A seller without any value is a forgotten meter, unless it resells.
@@ -112,15 +121,102 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
     book(cluster, "shop", 0..4, 1);
     assert_eq!(codes(cluster, "shop"), "missing_values");
     add(cluster, "weir", "desk", json!({}));
+    assert!(
+        diagnosis(cluster, "shop")
+            .to_string()
+            .contains("values of `second`, which")
+    );
+    book(cluster, "second", 2..4, 0);
     assert_eq!(codes(cluster, "shop"), "");
+
+    // A meter below a side counts only while it is linked.
+    cluster.ok(
+        1,
+        "asset.upsert",
+        &json!({"assetId": "pump", "balancerule": {"from": "shop"}, "valid_from": FIRST + 3}),
+    );
+    assert!(
+        diagnosis(cluster, "first")
+            .to_string()
+            .contains("values of `pump` below `shop`")
+    );
+    book(cluster, "pump", [3], 1);
+    assert_eq!(codes(cluster, "first"), "");
 
     // The second day shows that the export leaves out the nights.
     add(cluster, "roof", "home", json!({}));
     book(cluster, "home", 0..96, 1);
-    book(cluster, "roof", 30..70, -1);
+    book(cluster, "roof", 2..40, -1);
     assert_eq!(codes(cluster, "home"), "missing_values");
-    book(cluster, "roof", 125..168, -1);
+    book(cluster, "roof", 97..140, -1);
     assert_eq!(codes(cluster, "home"), "");
+}
+
+#[test]
+fn a_complete_bill_may_have_estimates_but_nothing_missing_cleared_or_waiting() {
+    let cluster = &Plan::nodes(1).start();
+    let complete = |code, expected| {
+        seal(cluster);
+        let name = path(cluster, "mill");
+        let line = format!("bill mill {PERIOD} --wait --complete --out");
+        let output = cluster.cli(&Vec::from_iter(line.split(' ').chain([name.as_str()])));
+
+        let is_written = fs::exists(format!("{name}.proof.json")).expect("a folder");
+        assert_eq!([is_written, !output.1.is_empty()], [code == 0; 2], "{output:?}");
+        assert_says(output, code, &[expected]);
+    };
+    add(cluster, "weir", "mill", json!({}));
+    book(cluster, "weir", 0..4, -3);
+    book(cluster, "mill", 0..3, 2);
+    assert_says(
+        run(cluster, &format!("bill mill {PERIOD} --complete")),
+        1,
+        &["not final"],
+    );
+    complete(1, "lacks meter values of `mill` in 1 epoch");
+    assert_says(
+        run(cluster, &format!("bill mill {PERIOD} --strict")),
+        0,
+        &["6.00"],
+    );
+
+    book(cluster, "mill", [3], 2);
+    assert_says(run(cluster, &format!("import --clear weir {PERIOD}")), 0, &[]);
+    complete(1, "cleared meter values of `weir` in 4 epoch");
+
+    book(cluster, "weir", 0..4, -3);
+    add(
+        cluster,
+        "roof",
+        "mill",
+        json!({"contractId": "sun", "status": "proposed"}),
+    );
+    complete(1, "the PPA `sun` awaits approval");
+
+    assert_says(run(cluster, "ppa end sun --from start"), 0, &[]);
+    let mark = json!({"meterId": "weir", "epoch": FIRST, "drawn": 0, "label": "estimated#2 meter"});
+    cluster.ok(1, "balancing.setSettlement", &mark);
+    complete(0, "estimated meter values of `weir` in 1 epoch");
+
+    let future = run(cluster, "bill mill --month 2090-01 --complete");
+    assert!(!future.2.contains("lacks"), "{future:?}");
+    assert_says(future, 1, &["its period hasn't ended"]);
+}
+
+#[test]
+fn of_too_many_meters_the_nearest_are_checked() {
+    let cluster = &Plan::nodes(1).start();
+    add(cluster, "park", "mill", json!({}));
+    let panel = |number| json!({"assetId": format!("panel{number}"), "balancerule": {"to": "park"}});
+    cluster.ok(1, "asset.upsertMany", &(0..500).map(panel).collect());
+    assert_eq!(codes(cluster, "mill"), "missing_values");
+
+    let year = run(cluster, "bill mill --from 2020-01-01 --to 2020-12-31");
+    assert_says(
+        year,
+        0,
+        &["values of `mill` in 35136 epoch", "only the nearest were checked"],
+    );
 }
 
 #[test]
@@ -202,7 +298,12 @@ fn beside_a_capped_pool_the_advice_is_to_seal_one_epoch() {
         "home",
         json!({"delivery": "shared", "energy_total": 1000}),
     );
-    add(cluster, "weir", "mill", json!({"energy_total": 5000}));
+    add(
+        cluster,
+        "weir",
+        "mill",
+        json!({"energy_total": 5000, "valid_until": FIRST + 1}),
+    );
     book(cluster, "weir", 0..2, -9);
     book(cluster, "mill", 0..2, 3);
     seal(cluster);

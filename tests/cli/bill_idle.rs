@@ -11,7 +11,7 @@ const EPOCH: u64 = 1_992_764;
 fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
     let cluster = Plan::nodes(1).start();
     for (id, from, until) in [
-        ("sun", EPOCH, EPOCH),
+        ("sun", EPOCH - 1, EPOCH),
         ("ended", 0, EPOCH - 1),
         ("later", EPOCH + 1, EPOCH + 2),
         ("suspended", EPOCH, EPOCH),
@@ -50,4 +50,16 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
             assert_says(verify(&cluster, &["bill.proof.json", "bill.txt"]), 0, &["VALID"]);
         }
     }
+
+    // The missing values of an empty epoch don't explain it.
+    let longer = cluster.cli(&[
+        "bill",
+        "ann",
+        "--from",
+        &(EPOCH - 1).to_string(),
+        "--to",
+        &epoch,
+        "--wait",
+    ]);
+    assert_says(longer, 0, &["lacks meter values", "delivered nothing"]);
 }

@@ -3,6 +3,7 @@
 #[cfg(target_os = "linux")]
 pub mod bench;
 mod bill;
+mod bill_chain;
 mod bill_diagnosis;
 mod bill_estimates;
 mod bill_idle;

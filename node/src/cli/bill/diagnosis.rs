@@ -1,7 +1,7 @@
 //! Asks a node why the bill's PPAs may have delivered another amount than expected.
 
 use protocol::request::balancing;
-use protocol::response::books::diagnosis::Diagnosis;
+use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use crate::cli::support::program_name::{as_called, quoted};
 use server::bill::Proof;
@@ -18,7 +18,7 @@ pub(super) enum Unavailable {
 
 impl Unavailable {
     pub(super) fn line(&self) -> String {
-        const UNCHECKED: &str = "the PPAs weren't checked for missing or estimated values of their partners";
+        const UNCHECKED: &str = "the PPAs weren't checked for missing or estimated meter values";
         match self {
             Unavailable::OlderNode => format!("note: {UNCHECKED}, because the node runs an older release"),
             Unavailable::Failed(error) => format!("warning: {UNCHECKED}: {error}"),
@@ -38,6 +38,39 @@ pub(super) async fn fetch(client: &Client, proof: &Proof) -> Result<Vec<Diagnosi
         return Err(Unavailable::OlderNode);
     }
     response.parse(&request.action).map_err(Unavailable::Failed)
+}
+
+/// Whether the node has checked the meters that an active PPA depends on.
+pub(super) fn covers_meters(diagnoses: &[Diagnosis]) -> bool {
+    diagnoses
+        .iter()
+        .any(|diagnosis| diagnosis.active && diagnosis.checked_before.is_some())
+}
+
+/// Why `--complete` refuses the bill; `None` if it doesn't.
+pub(super) fn why_incomplete(diagnoses: Option<&[Diagnosis]>, last_epoch: u64) -> Option<&'static str> {
+    let Some(diagnoses) = diagnoses else {
+        return Some("it couldn't be checked");
+    };
+    let Some(first) = diagnoses.first() else {
+        return Some(
+            "the asset has no PPA in this period, so nothing was checked. If that is intended, use --strict",
+        );
+    };
+    let Some(checked_before) = first.checked_before else {
+        return Some("it wasn't checked, because it isn't for payment or the node runs an older release");
+    };
+    if checked_before <= last_epoch {
+        return Some("its period hasn't ended");
+    }
+
+    // An unknown warning of a newer node counts too.
+    let is_tolerated =
+        |cause: &Cause| [Cause::ESTIMATED_VALUES, Cause::PROPOSED].contains(&cause.code.as_str());
+    let mut causes = diagnoses.iter().flat_map(|diagnosis| &diagnosis.causes);
+    causes
+        .any(|cause| cause.warning && !is_tolerated(cause))
+        .then_some("the warnings above say what it lacks")
 }
 
 /// The warnings, and then the notes.
@@ -60,4 +93,40 @@ pub(super) fn lines(diagnoses: &[Diagnosis], proof: &Proof) -> Vec<String> {
         )));
     }
     lines
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn is_complete(response: Value) -> bool {
+        let diagnoses: Vec<Diagnosis> = serde_json::from_value(response).expect("a diagnosis");
+        why_incomplete(Some(&diagnoses), 9).is_none()
+    }
+
+    #[test]
+    fn a_bill_is_complete_only_if_the_node_says_that_it_checked_all_of_it() {
+        assert!(why_incomplete(None, 9).is_some());
+        assert!(!is_complete(json!([])));
+        assert!(!is_complete(json!([{"contractId": "sun", "causes": []}])));
+        assert!(!is_complete(
+            json!([{"contractId": "sun", "causes": [], "checkedBefore": 9}])
+        ));
+
+        for (code, passes) in [
+            ("estimated_values", true),
+            ("proposed", true),
+            ("values_unchecked", false),
+            ("new", false),
+        ] {
+            let causes = [
+                Cause::warning(code, String::new()),
+                Cause::note(Cause::DATES, String::new()),
+            ];
+            let response = json!([{"contractId": "sun", "causes": causes, "checkedBefore": 10}]);
+            assert_eq!(is_complete(response), passes, "{code}");
+        }
+    }
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Format, Proof};
 
-const PROOF: &str = ".proof.json";
+pub(super) const PROOF: &str = ".proof.json";
 
 struct Output {
     path: PathBuf,
@@ -84,7 +84,7 @@ pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, force: bool) -> Resu
 
 /// The saved proof and its invoice, if they are of the same bill. They may have the signatures of other voters, and count as equal.
 fn equivalents(name: &Path, bill: &Bill) -> Option<Vec<String>> {
-    let text = fs::read_to_string(with_ending(name, PROOF)).ok()?;
+    let text = fs::read_to_string(proof_path(name)).ok()?;
     let old = Bill::of(&Proof::parse(&text).ok()?).ok()?;
     (old == *bill).then(|| vec![text, old.render(Format::Invoice)])
 }
@@ -104,6 +104,24 @@ fn write_all(outputs: &[Output]) -> Result<(), Failure> {
         fs::rename(output.partial(), &output.path).map_err(|why| output.failure(why))?;
     }
     Ok(())
+}
+
+pub(super) fn proof_path(name: &Path) -> PathBuf {
+    with_ending(name, PROOF)
+}
+
+/// Whether both paths lead to the same existing file.
+pub(super) fn is_same(one: &Path, other: &Path) -> bool {
+    one.canonicalize()
+        .is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
+}
+
+/// Whether the proof that was saved under this name is directly in the folder.
+pub(super) fn is_in(name: &Path, folder: &Path) -> bool {
+    let proof = proof_path(name);
+    proof
+        .file_name()
+        .is_some_and(|file| is_same(&proof, &folder.join(file)))
 }
 
 fn with_ending(name: &Path, ending: &str) -> PathBuf {

@@ -32,10 +32,18 @@ pub(super) async fn warning(
         .await
         .ok()??;
     if let Some(diagnoses) = diagnoses {
-        // A void PPA isn't listed. A PPA's dates don't explain why it delivered nothing between them.
+        let is_sealed_throughout = proof.sealed_epochs().len() as u64 == proof.period.epochs();
+        let explains = |cause: &Cause| match cause.code.as_str() {
+            Cause::DATES | Cause::PROPOSED => false,
+            // Values are always missing in empty epochs, which must not hide a wrong sign in the others.
+            Cause::MISSING_VALUES => is_sealed_throughout,
+            _ => true,
+        };
+
+        // A void PPA isn't listed.
         let unexplained = diagnoses
             .iter()
-            .filter(|diagnosis| diagnosis.causes.iter().all(|cause| cause.code == Cause::DATES));
+            .filter(|diagnosis| !diagnosis.causes.iter().any(explains));
         let unexplained = BTreeSet::from_iter(unexplained.map(|diagnosis| &diagnosis.contract_id));
         idle.retain(|id, _| unexplained.contains(id));
     }

@@ -1,11 +1,14 @@
 //! `gridseal bill`: fetches the proof of an asset's bill, computes the bill from it, and prints or saves it.
 
 mod advice;
+mod chain;
 mod diagnosis;
 mod files;
 mod idle;
+mod reconcile;
+mod sent;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
@@ -13,11 +16,13 @@ use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
+use self::reconcile::{Reconciliation, invalid};
+use self::sent::{NewBill, Sent};
 use super::support::client;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
-use super::{Failure, text, verify};
+use super::{Failure, text};
 use server::base::output;
-use server::bill::{Bill, Format, Proof, Since, Unconfirmed};
+use server::bill::{Bill, Format, Period, Proof, Since, Unconfirmed};
 use server::client::{ApiRequest, Client};
 
 /// How long a request is retried.
@@ -47,8 +52,14 @@ pub(super) struct Command {
     /// If the bill isn't final, or `gridseal verify` would refuse it, print and write nothing, and exit with 1.
     #[arg(long)]
     strict: bool,
-    /// The proof of an earlier bill, for the same period or one that doesn't overlap: also show what has changed in its period.
-    #[arg(long, value_name = "PROOF")]
+    /// Like --strict, but also fail if a meter value is missing or cleared, the period hasn't ended, a PPA or a change awaits approval,
+    /// or this couldn't be checked. Other estimates pass, and so do offers that you haven't signed, and third parties and requests that
+    /// your key may not read.
+    #[arg(long)]
+    complete: bool,
+    /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous period, and warns of any
+    /// other difference. For a period that was billed before, only its change is due.
+    #[arg(long, value_name = "FOLDER|PROOF")]
     since: Option<PathBuf>,
     /// Also write NAME.invoice.html, NAME.proof.json, NAME.txt, NAME.csv and NAME.html.
     #[arg(long, value_name = "NAME")]
@@ -70,36 +81,95 @@ impl Command {
 
     async fn make(mut self) -> Result<(), Failure> {
         self.period.resolve_last(&self.connection, PATIENCE).await?;
-        let earlier = self.since.as_deref().map(read_earlier).transpose()?;
+        let sent = self.read_sent().await?;
+        let earlier = sent.as_ref().and_then(|sent| sent.earlier.as_ref());
+
         let client = self.connection.connect(PATIENCE).await?;
-        let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;
+        let (proof, bill) = self.await_bill(&client, earlier).await?;
         warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
         if has_future_epochs(&proof) {
             text::note("warning: the period hasn't ended, so the bill covers only a part of it");
         }
-        if let Some(name) = &self.out {
-            files::save(name, &proof, &bill, self.force)?;
-        }
 
         let diagnoses = diagnosis::fetch(&client, &proof).await;
-        let warnings = [
-            bill.why_no_amount().map(str::to_owned),
-            proof.meter_gaps(),
-            idle::warning(&client, &proof, &bill, diagnoses.as_deref().ok()).await,
-            earlier.and_then(|earlier| proof.unfollowed_corrections(&earlier)),
-        ];
-        for warning in warnings.into_iter().flatten() {
+        let found = diagnoses.as_deref().ok();
+        let mut warnings = Vec::from_iter(bill.why_no_amount().map(str::to_owned));
+        if !found.is_some_and(diagnosis::covers_meters) {
+            warnings.extend(proof.meter_gaps());
+        }
+        warnings.extend(idle::warning(&client, &proof, &bill, found).await);
+        for warning in warnings {
             text::note(&format!("warning: {warning}"));
         }
-        match diagnoses {
-            Ok(diagnoses) => diagnosis::lines(&diagnoses, &proof)
+        match &diagnoses {
+            Ok(diagnoses) => diagnosis::lines(diagnoses, &proof)
                 .iter()
                 .for_each(|line| text::note(line)),
             Err(unavailable) => text::note(&unavailable.line()),
         }
 
+        if self.complete {
+            if let Some(why) = diagnosis::why_incomplete(found, proof.period.last.get()) {
+                return Err(Failure::Refused(format!("--complete refuses this bill: {why}")));
+            }
+            self.check_is_unchanged(&client, &proof).await?;
+        }
+        if let Some(name) = &self.out {
+            files::save(name, &proof, &bill, self.force)?;
+        }
+
+        if let Some(sent) = &sent {
+            let reconciliation = Reconciliation {
+                sent,
+                proof: &proof,
+                out: self.out.as_deref(),
+                connection: self.connection.as_options(),
+            };
+            let today = async |period: Period| fetch(&client, request_for(&proof, &period)).await;
+            reconciliation.report(today).await?;
+        }
+
         output::print_text(bill.render(self.format))
             .map_err(|error| Failure::Broken(format!("standard output: {error}")))
+    }
+
+    async fn read_sent(&self) -> Result<Option<Sent>, Failure> {
+        let Some(path) = &self.since else {
+            return Ok(None);
+        };
+        if !path.exists() && path.as_os_str() != "-" {
+            return Err(Failure::Usage(format!(
+                "--since {}: no such proof or folder. For the first bill, create an empty folder",
+                path.display()
+            )));
+        }
+        if !path.is_dir() {
+            return Sent::from_file(path).map(Some);
+        }
+
+        let new = NewBill {
+            asset: &self.spellings(),
+            period: &self.period,
+            out: self.out.as_deref(),
+        };
+        let client = self.connection.connect(PATIENCE).await?;
+        Sent::from_folder(&client, path, &new).await.map(Some)
+    }
+
+    /// The diagnosis is newer than the bill, so it may have seen values that the bill lacks.
+    async fn check_is_unchanged(&self, client: &Client, proof: &Proof) -> Result<(), Failure> {
+        let (newer, _) = self.await_bill(client, None).await?;
+        if newer.statements().ne(proof.statements()) {
+            return Err(Failure::Refused(
+                "the bill changed while it was checked; repeat the command".to_owned(),
+            ));
+        }
+        Ok(())
+    }
+
+    /// The asset as it was typed, and as a node normalises it.
+    fn spellings(&self) -> [String; 2] {
+        [self.asset.clone(), self.asset.trim().nfc().collect()]
     }
 
     /// Fetches the bill until it is final and confirmed, or until the options say to stop waiting.
@@ -126,7 +196,7 @@ impl Command {
                 }
                 // Building a bill slows sealing down, so pause for twice as long as it took.
                 sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
-            } else if self.wait || self.strict {
+            } else if self.wait || self.strict || self.complete {
                 return Err(Failure::Refused(
                     advice::obstacles(client, &bill).await.join(".\nAlso, "),
                 ));
@@ -150,14 +220,14 @@ impl Command {
             baseline.since = None;
             proof.since = Some(Box::new(since(client, &proof, baseline).await?));
         }
-        let bill = Bill::of(&proof).map_err(|why| Failure::Refused(format!("the bill is invalid: {why}")))?;
+        let bill = Bill::of(&proof).map_err(invalid)?;
         Ok((proof, bill))
     }
 
     fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
         match self.period.period(proof.genesis.epoch_ms)? == proof.period
             && proof.since.is_none()
-            && [self.asset.clone(), self.asset.trim().nfc().collect()].contains(&proof.asset.to_string())
+            && self.spellings().contains(&proof.asset.to_string())
         {
             true => Ok(()),
             false => Err(Failure::Refused(
@@ -172,12 +242,12 @@ fn has_future_epochs(proof: &Proof) -> bool {
     last_start > jiff::Timestamp::now().as_millisecond().unsigned_abs()
 }
 
-/// Reads and checks an earlier bill's proof.
-fn read_earlier(file: &Path) -> Result<Proof, Failure> {
-    let wrong = |why: &dyn std::fmt::Display| Failure::Usage(format!("--since {}: {why}", file.display()));
-    let proof = verify::bill::parse(&verify::read(file)?).map_err(|why| wrong(&why))?;
-    Bill::of(&proof).map_err(|why| wrong(&format!("the proof is invalid: {why}")))?;
-    Ok(proof)
+/// The request for another period of a proof's asset.
+fn request_for(proof: &Proof, period: &Period) -> balancing::Bill {
+    balancing::Bill::new(&proof.asset)
+        .from(period.first)
+        .to(period.last)
+        .zone(&period.zone)
 }
 
 async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failure> {
@@ -204,10 +274,7 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
     let current = if (old.first, old.last) == (new.first, new.last) {
         None
     } else if old.last < new.first || new.last < old.first {
-        let request = balancing::Bill::new(&earlier.asset)
-            .from(old.first)
-            .to(old.last)
-            .zone(&old.zone);
+        let request = request_for(proof, old);
         Some(fetch(client, request).await?)
     } else {
         return Err(Failure::Usage(format!(

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::stream::{FuturesUnordered, StreamExt as _};
+use protocol::id_text::shell_word;
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -34,6 +35,25 @@ pub(in crate::cli) struct Connection {
 }
 
 impl Connection {
+    /// Its options for a printed command, each after a space. A token is secret, and is left out.
+    pub(in crate::cli) fn as_options(&self) -> String {
+        let mut options = String::new();
+        for node in &self.node {
+            options += &format!(" --node {}", shell_word(node));
+        }
+
+        for (name, file) in [
+            ("cluster", &self.cluster),
+            ("key", &self.credentials.key),
+            ("genesis", &self.credentials.genesis),
+        ] {
+            if let Some(file) = file {
+                options += &format!(" --{name} {}", shell_word(&file.to_string_lossy()));
+            }
+        }
+        options
+    }
+
     /// A client of the nodes, whether or not they can be reached.
     pub(in crate::cli) fn client(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;

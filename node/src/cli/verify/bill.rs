@@ -125,8 +125,14 @@ pub(super) fn check(
             "\nNot checked: that the earlier bill, reference {reference}, is the one that you received; add --since with its proof."
         );
     }
-    let unfollowed = earlier.and_then(|earlier| proof.unfollowed_corrections(earlier));
-    for warning in [proof.meter_gaps(), unfollowed].into_iter().flatten() {
+    if let Some(since) = &proof.since {
+        let first = since.earlier.period.first.min(proof.period.first);
+        words += &format!(
+            "\nNot compared: any period that this bill doesn't show, such as those before epoch {first}."
+        );
+    }
+
+    if let Some(warning) = proof.meter_gaps() {
         words += &format!("\nWarning: {}.", text::printable(&warning));
     }
     Ok((words, bill))

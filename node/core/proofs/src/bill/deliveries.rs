@@ -1,4 +1,4 @@
-//! What a proof says about deliveries, for the warning about contracts that delivered nothing.
+//! What a proof says about deliveries, for the warnings of `gridseal bill`.
 
 use ledger::ContractId;
 
@@ -7,6 +7,18 @@ use super::figures::Figures;
 use super::proof::Proof;
 
 impl Proof {
+    /// What its own period costs, in millionths of the currency. This doesn't check the signatures.
+    #[doc(hidden)]
+    pub fn amount(&self) -> Result<i128, Invalid> {
+        Ok(Figures::of(self)?.amount())
+    }
+
+    /// The number of recoveries before it.
+    #[doc(hidden)]
+    pub fn generation(&self) -> u32 {
+        self.lineage().number()
+    }
+
     /// The epochs with a certified seal, ascending.
     #[doc(hidden)]
     pub fn sealed_epochs(&self) -> Vec<u64> {

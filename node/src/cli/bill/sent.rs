@@ -1,0 +1,226 @@
+//! Reads the bills that `--since` names, and chooses the one that the new bill continues.
+
+use std::fmt::Display;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use protocol::request::cluster;
+use serde::Deserialize;
+
+use super::chain::{self, Charge, Cost, SentBill, Version};
+use super::files;
+use crate::cli::support::period::PeriodOptions;
+use crate::cli::{Failure, text, verify};
+use server::bill::{Bill, Invalid, Period, Proof};
+use server::client::Client;
+
+/// What is known of the bills that were sent.
+pub(super) struct Sent {
+    /// The value of `--since`.
+    pub(super) path: PathBuf,
+    pub(super) is_folder: bool,
+    pub(super) bills: Vec<SentBill>,
+    /// The proof that the new bill continues.
+    pub(super) earlier: Option<Proof>,
+}
+
+/// The bill that is about to be made.
+pub(super) struct NewBill<'a> {
+    /// The spellings of its asset.
+    pub(super) asset: &'a [String],
+    pub(super) period: &'a PeriodOptions,
+    pub(super) out: Option<&'a Path>,
+}
+
+impl Sent {
+    pub(super) fn from_file(file: &Path) -> Result<Sent, Failure> {
+        let proof = read(file)?;
+        Ok(Sent {
+            path: file.to_owned(),
+            is_folder: false,
+            bills: vec![checked(file, &proof)?],
+            earlier: Some(proof),
+        })
+    }
+
+    pub(super) async fn from_folder(
+        client: &Client,
+        folder: &Path,
+        new: &NewBill<'_>,
+    ) -> Result<Sent, Failure> {
+        let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
+        let period = new.period.period(genesis.epoch_ms)?;
+
+        // Proofs are large, so only their charges are kept.
+        let mut bills = Vec::new();
+        for file in json_files(folder)? {
+            let Some(proof) = read_if_of(&file, new.asset)? else {
+                continue;
+            };
+            if proof.genesis.cluster().to_string() == genesis.cluster.0.to_string() {
+                bills.push(checked(&file, &proof)?);
+            } else {
+                text::note(&format!(
+                    "note: {} belongs to another cluster, and is ignored",
+                    file.display()
+                ));
+            }
+        }
+        if let Some(name) = new.out {
+            remove_replaced(&mut bills, &files::proof_path(name))?;
+        }
+        refuse_overlap(&bills, &period)?;
+        for bill in chain::orphans(&bills) {
+            text::note(&format!(
+                "warning: {} continues a bill that isn't in this folder. Put its proof back, or its corrections count as unbilled",
+                bill.file.display()
+            ));
+        }
+
+        let mut earlier = None;
+        if let Some((bill, charge)) = chain::baseline(&bills, &period.range()) {
+            text::note(&format!("This bill continues {}.", bill.file.display()));
+            let mut proof = read(&bill.file)?;
+            let corrected = proof.since.take().and_then(|since| since.current);
+            earlier = if proof.period.range() == charge.epochs {
+                Some(proof)
+            } else {
+                corrected
+            };
+        }
+        Ok(Sent {
+            path: folder.to_owned(),
+            is_folder: true,
+            bills,
+            earlier,
+        })
+    }
+}
+
+/// What the bill of a proof charges.
+pub(super) fn charges(proof: &Proof) -> Result<Vec<Charge>, Invalid> {
+    let charge = |proof: &Proof, earlier: Option<&Proof>| {
+        Ok::<_, Invalid>(Charge {
+            epochs: proof.period.range(),
+            cost: cost(proof)?,
+            since: earlier.map(cost).transpose()?,
+        })
+    };
+
+    let earlier = proof.since.as_ref().map(|since| &since.earlier);
+    Ok(match proof.corrected() {
+        Some(corrected) => vec![charge(proof, None)?, charge(corrected, earlier)?],
+        None => vec![charge(proof, earlier)?],
+    })
+}
+
+fn cost(proof: &Proof) -> Result<Cost, Invalid> {
+    Ok(Cost {
+        version: Version {
+            generation: proof.generation(),
+            block: proof.as_of,
+        },
+        amount: proof.amount()?,
+    })
+}
+
+fn wrong(path: &Path, why: impl Display) -> Failure {
+    Failure::Usage(format!("--since {}: {why}", path.display()))
+}
+
+fn read(file: &Path) -> Result<Proof, Failure> {
+    verify::bill::parse(&verify::read(file)?).map_err(|why| wrong(file, why))
+}
+
+fn checked(file: &Path, proof: &Proof) -> Result<SentBill, Failure> {
+    let invalid = |why| wrong(file, format!("the proof is invalid: {why}"));
+    Bill::of(proof).map_err(invalid)?;
+    Ok(SentBill {
+        file: file.to_owned(),
+        charges: charges(proof).map_err(invalid)?,
+    })
+}
+
+fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).map_err(|why| wrong(folder, why))? {
+        let entry = entry.map_err(|why| wrong(folder, why))?;
+        let path = entry.path();
+        // macOS keeps a file's attributes under such a name.
+        let is_attributes = entry.file_name().as_encoded_bytes().starts_with(b"._");
+        if path.extension().is_some_and(|ending| ending == "json") && !path.is_dir() && !is_attributes {
+            files.push(path);
+        }
+    }
+
+    files.sort();
+    Ok(files)
+}
+
+/// `None` if the file is no proof of this asset's bill. A damaged proof is an error, because its period would be billed again.
+fn read_if_of(file: &Path, asset: &[String]) -> Result<Option<Proof>, Failure> {
+    #[derive(Deserialize)]
+    struct Outline {
+        asset: Option<String>,
+    }
+
+    let json = verify::read(file)?;
+    let has_format = json.contains("\"gridseal-bill/");
+    let is_candidate = match serde_json::from_str::<Outline>(&json) {
+        Ok(outline) => has_format && outline.asset.is_none_or(|named| asset.contains(&named)),
+        Err(_) => has_format || file.to_string_lossy().ends_with(files::PROOF),
+    };
+    if !is_candidate {
+        return Ok(None);
+    }
+
+    let proof =
+        verify::bill::parse(&json).map_err(|why| wrong(file, format!("{why}; restore it from a copy")))?;
+    Ok(asset.contains(&proof.asset.to_string()).then_some(proof))
+}
+
+/// Leaves out the bill that `--out` replaces, so that a repeated command makes the same bill.
+fn remove_replaced(bills: &mut Vec<SentBill>, out: &Path) -> Result<(), Failure> {
+    let Some(place) = bills.iter().position(|bill| files::is_same(&bill.file, out)) else {
+        return Ok(());
+    };
+
+    let replaced = bills.remove(place);
+    match bills.iter().find(|bill| bill.builds_on(&replaced)) {
+        Some(later) => Err(Failure::Usage(format!(
+            "--out: {} builds on {}, so that can't be replaced. Choose another --out to bill what has changed since",
+            later.file.display(),
+            out.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// A period that was billed before stays open to corrections, even if it overlaps another.
+fn refuse_overlap(bills: &[SentBill], period: &Period) -> Result<(), Failure> {
+    let new = period.range();
+    if bills
+        .iter()
+        .flat_map(|bill| &bill.charges)
+        .any(|charge| charge.epochs == new)
+    {
+        return Ok(());
+    }
+
+    for bill in bills {
+        for Charge { epochs, .. } in &bill.charges {
+            if epochs.start < new.end && new.start < epochs.end {
+                let why = format!(
+                    "that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap. \
+                     Check --zone",
+                    epochs.start,
+                    epochs.end - 1,
+                    period.first,
+                    period.last
+                );
+                return Err(wrong(&bill.file, why));
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,200 @@
+//! With `--since FOLDER`, the bills that were sent add up to one of the whole time, or the command says by how much they don't.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::invoices::run;
+use super::ppa::{book, says};
+use crate::common::{Cluster, Plan};
+
+/// 2020-01-01 00:00 UTC. The tests' epochs count from here.
+const FIRST: u64 = 1_753_152;
+
+/// A buyer of 1 kWh for 1.00 in each of eight epochs. All buyers' bills are in one folder.
+struct Buyer<'a> {
+    cluster: &'a Cluster,
+    name: &'a str,
+    /// The sum of its bills, in cents.
+    paid: i64,
+}
+
+impl<'a> Buyer<'a> {
+    fn new(cluster: &'a Cluster, name: &'a str) -> Self {
+        fs::create_dir_all(cluster.path("sent")).expect("a folder");
+        let terms = json!({"contractId": name, "assetId": "weir", "partnerId": name, "direction": "to", "delivery": "matched",
+            "energy": 9000, "price": 1_000_000, "valid_from": FIRST});
+        cluster.ok(1, "contract.add", &terms);
+        for epoch in FIRST..FIRST + 8 {
+            book(cluster, "weir", epoch, -99_000);
+            book(cluster, name, epoch, 1000);
+        }
+
+        seal(cluster);
+        Buyer {
+            cluster,
+            name,
+            paid: 0,
+        }
+    }
+
+    fn correct(&self, epoch: u64, drawn: i64) {
+        book(self.cluster, self.name, FIRST + epoch, drawn);
+        seal(self.cluster);
+    }
+
+    fn command(&self, first: u64, last: u64) -> String {
+        format!(
+            "bill {} --from {} --to {} --wait",
+            self.name,
+            FIRST + first,
+            FIRST + last
+        )
+    }
+
+    /// Sends a bill, and returns its warnings.
+    #[track_caller]
+    fn pay(&mut self, command: &str) -> Vec<String> {
+        let (code, out, error) = run(self.cluster, &format!("{command} --format json"));
+        assert_eq!(code, 0, "{command}: {error}");
+
+        let bill: Value = out.parse().expect("JSON");
+        let cents = bill["dueRounded"].as_str().expect("an amount").replace('.', "");
+        self.paid += cents.parse::<i64>().expect("a number");
+        error
+            .lines()
+            .filter(|line| line.starts_with("warning"))
+            .map(str::to_owned)
+            .collect()
+    }
+
+    #[track_caller]
+    fn send(&mut self, first: u64, last: u64) -> Vec<String> {
+        self.pay(&format!(
+            "{} --since sent --out sent/{}{first}",
+            self.command(first, last),
+            self.name
+        ))
+    }
+
+    /// Runs the command in each warning. The last must leave none.
+    #[track_caller]
+    fn obey(&mut self, warnings: &[String]) {
+        for (place, warning) in warnings.iter().enumerate() {
+            let command = &warning[warning.rfind("bill ").expect(warning)..];
+            assert_eq!(self.pay(command.trim_end_matches('`')), warnings[place + 1..]);
+        }
+    }
+}
+
+fn seal(cluster: &Cluster) {
+    cluster.ok(
+        1,
+        "balancing.sealEpochs",
+        &json!({"epochs": Vec::from_iter(FIRST..FIRST + 8)}),
+    );
+}
+
+#[track_caller]
+fn assert_warns(warnings: &[String], parts: &[&str]) {
+    let all_fit = warnings
+        .iter()
+        .zip(parts)
+        .all(|(warning, part)| warning.contains(part));
+    assert!(warnings.len() == parts.len() && all_fit, "{warnings:#?}");
+}
+
+#[test]
+fn the_advised_bills_settle_old_corrections_and_gaps() {
+    let cluster = &Plan::nodes(1).start();
+    let mut ann = Buyer::new(cluster, "ann");
+    for epoch in 0..3 {
+        assert_warns(&ann.send(epoch, epoch), &[]);
+    }
+
+    for (epoch, drawn) in [(0, 500), (1, 3000), (2, 2000)] {
+        ann.correct(epoch, drawn);
+    }
+    let warnings = ann.send(4, 4);
+    assert_warns(
+        &warnings,
+        &["changed by -0.50", "changed by 2.00", "amounts to 1.00"],
+    );
+    ann.obey(&warnings);
+    assert_eq!(ann.paid, 750);
+    let verify = "verify sent/ann4.proof.json --since sent/ann2.proof.json --genesis data/genesis.json";
+    assert!(!says(cluster, verify, 0, "Not compared").contains("Warning"));
+
+    // Until they are sealed again, the old periods still have their old amounts.
+    says(cluster, "ppa change ann --price 200ct --from start", 0, "");
+    let draft = ann.command(5, 5).replace("--wait", "--since sent");
+    says(cluster, &draft, 0, "00:15+00:00 is not final");
+    seal(cluster);
+    let warnings = ann.send(5, 5);
+    ann.obey(&warnings);
+    assert_eq!(ann.paid, 1700);
+}
+
+#[test]
+fn a_double_charge_is_named_with_its_amount() {
+    let cluster = &Plan::nodes(1).start();
+    // A wrong bill after a correction of 2.00 has been billed, and how much it charges again.
+    for (name, first, last, since, excess) in [
+        ("twice", 0, 1, "", 4),
+        ("overlap", 1, 2, "", 1),
+        ("outdated", 2, 2, " --since sent/outdated0.proof.json", 2),
+    ] {
+        let mut buyer = Buyer::new(cluster, name);
+        buyer.send(0, 1);
+        buyer.correct(0, 3000);
+        buyer.pay(&format!(
+            "{} --since sent --out sent/{name}-again",
+            buyer.command(0, 1)
+        ));
+        buyer.pay(&format!(
+            "{}{since} --out sent/{name}-wrong",
+            buyer.command(first, last)
+        ));
+
+        assert_warns(&buyer.send(last + 1, 7), &[&format!("off by {excess}.00")]);
+        assert_eq!(buyer.paid, 1000 + 100 * excess);
+    }
+}
+
+#[test]
+fn the_folder_survives_repetitions_copies_and_mistakes() {
+    let cluster = &Plan::nodes(1).start();
+    let file = |name: &str| cluster.path(&format!("sent/{name}.json"));
+    let mut ann = Buyer::new(cluster, "ann");
+    ann.send(0, 1);
+    fs::copy(file("ann0.proof"), file("copy")).expect("a copy");
+    fs::write(file("unrelated"), "[1]").expect("a file");
+    assert_warns(&ann.send(2, 3), &[]);
+
+    for (first, last, options, code, expected) in [
+        (2, 3, "sent --out ./sent/ann2", 0, "with corrections: 2.00"),
+        (0, 1, "sent --out sent/ann0 --force", 2, "builds on"),
+        (1, 2, "sent", 2, "doesn't overlap"),
+        (4, 5, "sent --out elsewhere", 0, "charged again"),
+        (4, 5, "snet", 2, "no such proof or folder"),
+    ] {
+        says(
+            cluster,
+            &format!("{} --since {options}", ann.command(first, last)),
+            code,
+            expected,
+        );
+    }
+
+    ann.send(4, 5);
+    fs::write(file("ann2.proof"), "").expect("a file");
+    says(
+        cluster,
+        &format!("{} --since sent", ann.command(6, 7)),
+        2,
+        "ann2.proof.json",
+    );
+    fs::remove_file(file("ann2.proof")).expect("a file");
+    assert_warns(&ann.send(6, 7), &["ann4.proof.json continues a bill that isn't"]);
+    assert_eq!(ann.paid, 800);
+}
