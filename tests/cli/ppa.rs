@@ -120,8 +120,7 @@ fn an_hour_has_four_quarters_and_its_versions_outlast_a_restart() {
     cluster.kill9(1);
     cluster.restart(1);
     let advice = says(&cluster, &format!("{change} start"), 0, " seal --from");
-    assert!(advice.contains("its own proof as --since"), "{advice}");
-    assert!(advice.contains("the newest such bill's proof"), "{advice}");
+    assert!(advice.contains("their folder as --since"), "{advice}");
     says(&cluster, printed(&advice, "seal"), 0, "4 of 4");
     says(
         &cluster,
@@ -149,7 +148,7 @@ fn the_printed_order_gives_a_replacement_the_place_of_the_wrong_ppa() {
             book(cluster, &own(meter), 100, drawn);
         }
         sell("wrong", seller, buyer);
-        assert!(!sell("rival", rival_seller, rival_buyer).contains("ppa order"));
+        assert!(!sell("rival", rival_seller, rival_buyer).contains("that place"));
 
         let void = format!("ppa end wrong{case} --from start");
         says(cluster, &format!("ppa end wrong{case}"), 0, &void);
@@ -161,6 +160,46 @@ fn the_printed_order_gives_a_replacement_the_place_of_the_wrong_ppa() {
         assert_eq!(delivered(cluster, &own("right")), Some(1000));
         assert!(!sell("right", "roof", "ann").contains("ppa order"));
     }
+}
+
+#[test]
+fn a_new_ppa_names_those_before_it_and_the_advice_puts_it_first() {
+    let cluster = &Plan::nodes(1).start();
+    for (meter, drawn) in [("roof", -1000), ("barn", -1000), ("ann", 1000), ("ben", 1000)] {
+        book(cluster, meter, 100, drawn);
+    }
+    assert!(!says(cluster, &add("dear", "barn", "ann"), 0, "From ").contains("served"));
+
+    let advice = says(
+        cluster,
+        &add("cheap", "roof", "ann"),
+        0,
+        "cheap is served after dear.",
+    );
+    assert_eq!(delivered(cluster, "cheap"), Some(0));
+    let (_, rest) = advice.split_once("ppa end ID").expect(&advice);
+    says(
+        cluster,
+        &format!("ppa end dear{}", rest.split_once('`').expect(rest).0),
+        0,
+        "",
+    );
+    says(
+        cluster,
+        &add("dear2", "barn", "ann"),
+        0,
+        "dear2 is served after cheap.",
+    );
+    assert_eq!(delivered(cluster, "cheap"), Some(1000));
+
+    let advice = says(
+        cluster,
+        &add("rest", "roof", "ben"),
+        0,
+        "rest is served after cheap.",
+    );
+    says(cluster, printed(&advice, "ppa order"), 0, "rest, cheap.");
+    assert_eq!(delivered(cluster, "rest"), Some(1000));
 }
 
 #[test]

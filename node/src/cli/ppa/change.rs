@@ -23,9 +23,8 @@ use server::client::ApiResponse;
 const LONGEST_ID: usize = 128;
 /// How many ids are tried if other contracts have taken those of the next versions.
 const IDS_TRIED: usize = 20;
-/// `--since` looks back by one bill, so the next regular bill would correct only the last one.
-const SENT_BILLS: &str = "If you have sent bills for the changed epochs, make each of them again afterwards: for the same period, with its own proof as --since. \
-    If a later bill has already corrected that period, use the newest such bill's proof instead, or that correction is billed twice.";
+/// The next regular bill corrects only the last period.
+const SENT_BILLS: &str = "If you have sent bills for the changed epochs, give your next bill their folder as --since. It then says how to bill each difference.";
 
 /// Give a PPA a new price or energy from a date on, or correct them with --from start.
 ///

@@ -78,11 +78,21 @@ impl List {
         if is_summed {
             ppas.retain(|ppa| Origin::of(ppa).is_none());
         }
-        if all.is_empty() {
+
+        // Only a jointly founded cluster has private reads.
+        let is_private = client.fetch(0, &access::List::new().limit(1)).await?.joint;
+        if all.is_empty() && is_private {
+            say(
+                "Your key may read no PPA here. That takes the role operator, reader or auditor on its seller or buyer.",
+            );
+        } else if all.is_empty() {
             say("There are no PPAs; `gridseal ppa add` makes one.");
+        } else if is_private {
+            text::note("note: this list has only the PPAs and requests that your key may read");
         }
+
         print_table(&ppas, &calendar);
-        print_waiting(&ppas, &requests, &calendar);
+        print_waiting(&ppas, &requests, &calendar, is_private);
         if is_summed {
             print_generated(&all);
         }
@@ -131,7 +141,14 @@ fn print_table(ppas: &[&Ppa], calendar: &Calendar) {
     }
 }
 
-fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar) {
+fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar, is_private: bool) {
+    // An approval that still lacks others is hidden from keys that aren't involved in it.
+    let unseen = if is_private {
+        ", or for third parties if that operator has already approved it"
+    } else {
+        ""
+    };
+
     for ppa in ppas {
         // The other side may have confirmed it, and third parties not yet.
         let confirms = |waiting: &Waiting| {
@@ -144,7 +161,7 @@ fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar) {
             && !requests.iter().any(confirms)
         {
             say(&format!(
-                "The proposal {} waits for the operator of {}.",
+                "The proposal {} waits for the operator of {}{unseen}.",
                 quoted(ppa.id()),
                 quoted(&offer.offered_to)
             ));

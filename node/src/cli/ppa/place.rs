@@ -1,4 +1,4 @@
-//! Tells how to give a new PPA, which is served last, the place of the one that it replaces or renews.
+//! Tells which PPAs are served before a new one, and how to change that.
 
 use protocol::response::books::ppa::Ppa;
 
@@ -7,29 +7,88 @@ use super::session::Session;
 use super::wording::{how_to_replace, names, say};
 use crate::cli::support::program_name::quoted;
 
+/// The maximum number of PPAs that a sentence names.
+const MAX_NAMED: usize = 10;
+
 /// `all` are the PPAs of its seller and its buyer, each once.
 pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
-    let Some(old) = predecessor(new, all) else {
+    if is_firm(new) {
         return;
-    };
+    }
+
+    let mut ahead = ranked(&Vec::from_iter(all), new.lifetime().start);
+    ahead.retain(|ppa| {
+        let start = new.lifetime().start.max(ppa.lifetime().start);
+        let rank = |ppa: &Ppa| (!is_firm(ppa), ppa.priority_in(start), ppa.current.age);
+        share_energy(new, ppa) && rank(ppa) < rank(new)
+    });
+    if ahead.is_empty() {
+        return;
+    }
+    say(&format!(
+        "{} is served after {}.",
+        quoted(new.id()),
+        listed(&ahead)
+    ));
+
+    let is_advised = predecessor(new, all).is_some_and(|old| advise_old_place(session, new, old, all));
+    if !is_advised {
+        advise_first_place(session, new, ahead);
+    }
+}
+
+fn advise_first_place(session: &Session<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
+    let [seller, _] = new.roles();
+    let start = new.lifetime().start;
+    let (firm, others): (Vec<&Ppa>, Vec<&Ppa>) = ahead.into_iter().partition(|ppa| is_firm(ppa));
+    let (sales, foreign): (Vec<&Ppa>, Vec<&Ppa>) =
+        others.into_iter().partition(|ppa| is_in_order_of(seller, ppa));
+
+    if !sales.is_empty() {
+        if new.is_proposal() {
+            say("If the seller should serve it first instead, it runs this after the approval:");
+        } else {
+            say("If the seller should serve it first instead:");
+        }
+        say(&order::command(session, seller, &[new.id()], start, false));
+    }
+    if !foreign.is_empty() {
+        say(&format!(
+            "The seller's order can't move {}. To have such a PPA served later, end it with `gridseal ppa end ID --from {}`, and add \
+             it again from then under a new id.",
+            listed(&foreign),
+            session.calendar.argument(start)
+        ));
+    }
+    if !firm.is_empty() {
+        say(&format!(
+            "Firm PPAs come first in any order, here {}.",
+            listed(&firm)
+        ));
+    }
+}
+
+/// Tells how to give it the place of the PPA that it replaces or renews. Returns false if it has that place.
+fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) -> bool {
     let [seller, _] = new.roles();
     let start = new.lifetime().start;
     let rank = |ppa: &Ppa| (ppa.priority_in(start), ppa.current.age);
     let all = ranked(&Vec::from_iter(all), start);
 
     let mut rivals = all.clone();
-    rivals.retain(|ppa| compete(new, ppa) && rank(old) < rank(ppa) && rank(ppa) < rank(new));
+    rivals.retain(|ppa| {
+        share_energy(new, ppa) && !is_firm(ppa) && rank(old) < rank(ppa) && rank(ppa) < rank(new)
+    });
     if rivals.is_empty() {
-        return;
+        return false;
     }
     say(&format!(
-        "{} is served after {}, whereas {} was served before.",
-        quoted(new.id()),
-        names(rivals.iter().map(|ppa| ppa.id())),
-        quoted(old.id())
+        "The earlier PPA {} was served before {}.",
+        quoted(old.id()),
+        listed(&rivals)
     ));
 
-    let is_movable = |ppa: &Ppa| ppa.roles()[0] == seller && ppa.current.fields.asset == seller;
+    let is_movable = |ppa: &Ppa| is_in_order_of(seller, ppa);
     let sales: Vec<&Ppa> = all.into_iter().filter(|ppa| is_movable(ppa)).collect();
     let ahead = sales
         .iter()
@@ -61,13 +120,29 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
             how_to_replace(rival.id())
         ));
     }
+    true
 }
 
-/// Whether the order of the two decides what they deliver.
-fn compete(one: &Ppa, other: &Ppa) -> bool {
+fn listed(ppas: &[&Ppa]) -> String {
+    let named = names(ppas.iter().take(MAX_NAMED).map(|ppa| ppa.id()));
+    if ppas.len() > MAX_NAMED {
+        return format!("{named} and {} more", ppas.len() - MAX_NAMED);
+    }
+    named
+}
+
+/// Whether the two have the same seller or the same buyer at some time.
+fn share_energy(one: &Ppa, other: &Ppa) -> bool {
     let share_a_side = one.roles().into_iter().zip(other.roles()).any(|(a, b)| a == b);
-    let is_firm = |ppa: &Ppa| ppa.current.fields.delivery == "firm";
-    share_a_side && other.overlaps(&one.lifetime()) && !is_firm(one) && !is_firm(other)
+    share_a_side && other.overlaps(&one.lifetime())
+}
+
+fn is_firm(ppa: &Ppa) -> bool {
+    ppa.current.fields.delivery == "firm"
+}
+
+fn is_in_order_of(seller: &str, ppa: &Ppa) -> bool {
+    ppa.roles()[0] == seller && ppa.current.fields.asset == seller
 }
 
 /// A void or earlier PPA of both parties, or else a void one of either. Of several, it is the best placed, because a second wrong

@@ -91,8 +91,10 @@ async fn create(
         let until = params.optional("valid_until", parse::string).ok()??;
         review::boundary_note(id.as_str(), &until, request.limits.epoch_ms)
     });
+    let note = notes::join([boundary, notes::depends_on_sealing(&action)]);
+
     let receipt = request.submit(action).await?;
-    Submitted::New(ids, boundary)
+    Submitted::New(ids, note)
         .response(&request, request.reader, receipt)
         .await
 }
@@ -150,7 +152,10 @@ impl Submitted {
             Action::ReplaceContract { replacement } => {
                 Submitted::Replacement(NewVersion::signed(replacement, request))
             }
-            _ => Submitted::New(Some(new_ids(action)).filter(|ids| !ids.is_empty())?, None),
+            _ => Submitted::New(
+                Some(new_ids(action)).filter(|ids| !ids.is_empty())?,
+                notes::depends_on_sealing(action),
+            ),
         })
     }
 

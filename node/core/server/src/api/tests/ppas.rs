@@ -222,6 +222,31 @@ fn a_merit_order_takes_every_object_that_added_a_contract() {
 }
 
 #[test]
+fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
+    for (terms, note) in [
+        (
+            json!({ "delivery": "firm", "valid_from": null }),
+            Some("no `valid_from`"),
+        ),
+        (
+            json!({ "delivery": "shared", "energy_total": 90 }),
+            Some("lifetime cap"),
+        ),
+        (json!({ "delivery": "firm", "energy_total": 90 }), None),
+        (json!({ "delivery": "shared", "valid_from": null }), None),
+    ] {
+        let one = sale("sun", "ann", &terms);
+        for (action, body) in [("contract.addMany", json!([one])), ("contract.add", one)] {
+            let response = Client::newest().done(action, body);
+            match note {
+                Some(part) => assert_notes(&response, part),
+                None => assert_eq!(response.get("note"), None),
+            }
+        }
+    }
+}
+
+#[test]
 fn a_version_notes_an_inherited_limit_that_overrides_its_energy() {
     let with = |limits: Value| reprice(&trading(&limits), NOW);
     assert_notes(&with(json!({ "load_max": 6 })), "at most 6 Wh");

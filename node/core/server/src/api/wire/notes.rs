@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ledger::model::contract::ppa::Ppa;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::{ContractId, Epoch, Ledger};
+use ledger::{Action, ContractId, Epoch, Ledger};
 use protocol::id_text::{quoted_id, shell_word};
 
 use crate::api::reader::{Part, Reader};
@@ -29,6 +29,41 @@ pub(crate) fn regardless_of_need(terms: &Terms) -> Option<String> {
         format!(
             "`{}` receives and pays for all available energy, regardless of its need; with the delivery `matched` it gets only what it needs",
             terms.partner
+        )
+    })
+}
+
+/// Warns of the first of the requested contracts whose bills would depend on what is sealed, and in which order.
+pub(crate) fn depends_on_sealing(action: &Action) -> Option<String> {
+    match action {
+        Action::AddContract { terms, .. } => firm_without_start(terms).or_else(|| capped_pool(terms)),
+        Action::AddContracts { contracts } => join([
+            contracts.iter().find_map(|new| firm_without_start(&new.terms)),
+            contracts.iter().find_map(|new| capped_pool(&new.terms)),
+        ]),
+        // A proposal without a start begins after its confirmation.
+        Action::ProposeContract { terms, .. } => capped_pool(terms),
+        _ => None,
+    }
+}
+
+fn firm_without_start(terms: &Terms) -> Option<String> {
+    (terms.delivery == Delivery::Firm && terms.valid_from.is_none()).then(|| {
+        format!(
+            "{} is firm and was given no `valid_from`, so it may deliver in past epochs whenever anybody seals them, which changes \
+             final bills. To choose its start, run {}, and add it again under a new id",
+            quoted_id(&terms.id),
+            command(Change::Cancel, &terms.id, 0)
+        )
+    })
+}
+
+fn capped_pool(terms: &Terms) -> Option<String> {
+    (matches!(terms.delivery, Delivery::Shared { .. }) && terms.energy_total.is_some()).then(|| {
+        format!(
+            "{} has a lifetime cap in a pool, so all members' shares depend on the order in which epochs are sealed, and any \
+             correction can move them. `valid_until` limits a contract without that effect",
+            quoted_id(&terms.id)
         )
     })
 }
