@@ -22,6 +22,7 @@ mod group;
 mod history;
 mod journals;
 mod loading;
+pub(crate) mod meter_history;
 mod metered;
 pub(crate) mod observations;
 mod pass;

@@ -1,6 +1,7 @@
 //! Configuration, the interfaces to the environment, the stream protocol, and what the commands read and print.
 
 pub mod config;
+pub(crate) mod epoch_set;
 pub mod output;
 #[doc(hidden)]
 pub mod quantity;
