@@ -7,7 +7,9 @@ lock: the thread that removes a worker from it owns that worker.
 import atexit
 import contextlib
 import json
+import logging
 import os
+import select
 import subprocess
 from typing import Any, NamedTuple
 
@@ -15,6 +17,9 @@ from typing import Any, NamedTuple
 _MAX_IDLE = 64
 USAGE = 2
 NO_ANSWER = 3
+# The calls on which a node may work for minutes, and the seconds between the notices that it still does.
+_LONG_READS = ("balancing.bill", "balancing.diagnosis")
+_NOTICE_S = 15.0
 
 
 class Settings(NamedTuple):
@@ -53,13 +58,17 @@ class _Worker:
         pipe = subprocess.PIPE
         self.process = subprocess.Popen(settings.command, env=environment, stdin=pipe, stdout=pipe, stderr=pipe)
 
-    def exchange(self, request: bytes) -> Result:
+    def exchange(self, action: str, request: bytes) -> Result:
         process = self.process
         assert process.stdin and process.stdout and process.stderr
         # A process that rejects its settings exits without reading.
         with contextlib.suppress(BrokenPipeError):
             process.stdin.write(request)
             process.stdin.flush()
+
+        if action in _LONG_READS:
+            _wait_with_notices(process.stdout.fileno(), action)
+
         line = process.stdout.readline()
         if line.endswith(b"\n"):
             return Result(**json.loads(line))
@@ -82,6 +91,17 @@ class _Worker:
                 pipe.close()
 
 
+def _wait_with_notices(pipe: int, action: str) -> None:
+    """Waits until the pipe has data or is closed."""
+    poller = select.poll()
+    poller.register(pipe, select.POLLIN)
+
+    waited = 0.0
+    while not poller.poll(_NOTICE_S * 1000):
+        waited += _NOTICE_S
+        logging.getLogger("gridseal").warning("Still waiting for %s, after %.0f s", action, waited)
+
+
 _idle: list[_Worker] = []
 
 
@@ -90,7 +110,7 @@ def call(settings: Settings, action: str, idempotency_key: str, body: str) -> Re
     header = json.dumps({"action": action, "idempotency_key": idempotency_key})
     worker = _take(settings) or _Worker(settings)
     try:
-        result = worker.exchange(f"{header}\n{body}\n".encode())
+        result = worker.exchange(action, f"{header}\n{body}\n".encode())
     except BaseException:
         # After an interrupt, the next call would read this one's response.
         worker.stop()
