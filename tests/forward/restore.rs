@@ -85,7 +85,8 @@ fn gate_a_running_forwarder_restores_the_bill_after_three_lost_days() {
 }
 
 #[test]
-fn resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
     let (mut parties, _network) = trading(900, &["roof"]);
     let [coop, _, grid] = &parties.all;
     let recent = coop.now().get() / 900_000 - 20;
