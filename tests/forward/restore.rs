@@ -3,13 +3,14 @@
 use std::fs;
 use std::io::Write as _;
 use std::ops::RangeInclusive;
+use std::process::Stdio;
 
 use ledger::Role;
 use local_cluster::read_log;
 use serde_json::json;
 
 use super::held::run;
-use super::{Forwarder, bill, meter, trading, work};
+use super::{Forwarder, bill, command, meter, trading, work};
 use crate::common::cluster::SOON;
 use crate::common::parties::{Parties, Party};
 use crate::common::{copy, eventually};
@@ -153,4 +154,25 @@ fn a_folder_that_moves_to_another_cluster_warns_and_delivers_only_new_totals() {
     let (code, log) = run(grid, &config, &[("coop/roof", first + 2, 1_290)]);
     assert!(code == Some(0) && log.contains("another cluster"), "{log}");
     assert_eq!(bill(coop, "coop/roof", first..first + 2)["fedInKwh"], "0.040");
+}
+
+#[test]
+fn a_run_with_nothing_to_deliver_succeeds_during_an_outage() {
+    let (mut parties, _network) = trading(900, &[]);
+    let config = meter("coop/roof", true);
+    let first = parties.all[0].now().get() / 900_000 - 20;
+    let readings = [("coop/roof", first, 1_000), ("coop/roof", first + 1, 1_250)];
+    assert_eq!(run(&parties.all[2], &config, &readings).0, Some(0));
+
+    parties.all.iter_mut().for_each(Party::kill9);
+    let output = command(&parties.all[2], &config)
+        .args(["--timeout", "1"])
+        .stdin(Stdio::null())
+        .output()
+        .expect("it runs");
+    let log = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        output.status.success() && log.contains("only a later run"),
+        "{log}"
+    );
 }

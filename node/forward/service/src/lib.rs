@@ -42,7 +42,7 @@ use store::Store;
 ///
 /// # Errors
 /// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals still wait, or if it
-/// can't check that the cluster still has the delivered ones.
+/// has noticed a recovery and can't finish sending the lost totals again.
 pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()>) -> Result<(), Error> {
     let new = new_site(config)?.with_client_id(derived_client_id(config));
     let (store, site) = Store::open(&config.data, new)?;
@@ -80,7 +80,17 @@ pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()
 
         let failure = courier.round(true).await;
         recorder.lock().report().outcome()?;
-        failure.map_or(Ok(()), |error| Err(Error::Cluster(error)))
+        match failure {
+            Some(error) if courier.is_recovering() => Err(Error::Cluster(error)),
+            // Scripts rely on a run with nothing to deliver succeeding during an outage.
+            Some(_) => {
+                tracing::warn!(
+                    "no totals wait, but only a later run can check whether a recovery has lost any"
+                );
+                Ok(())
+            }
+            None => Ok(()),
+        }
     };
     let outcome = tokio::select! {
         done = futures::future::try_join(input, delivery) => done.map(drop),

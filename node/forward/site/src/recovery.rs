@@ -84,6 +84,13 @@ impl Site {
         is_own && stored.drawn == state.shifted(epoch, total).drawn
     }
 
+    /// Whether any total that the ledger may lack has yet to be delivered again.
+    pub fn has_missing(&self) -> bool {
+        self.registers
+            .iter()
+            .any(|state| state.kept.missing().next().is_some())
+    }
+
     /// Makes about this many of the missing totals due, and returns whether there were any.
     pub fn reopen_missing(&mut self, count: usize) -> bool {
         let mut has_reopened = false;

@@ -93,6 +93,11 @@ impl Courier<'_> {
         Ok(())
     }
 
+    /// Whether it has noticed a recovery, and still has totals to compare or to send again.
+    pub(crate) fn is_recovering(&self) -> bool {
+        self.comparison.is_some() || self.recorder.lock().site().has_missing()
+    }
+
     /// Logs how many totals a round has sent again. After a comparison, 0 is worth saying too.
     pub(super) fn report_resent(&mut self, count: u64) {
         if count == 0 && self.unreported_recovery.is_none() {

@@ -86,6 +86,20 @@ fn a_gap_that_the_backup_has_stays_as_it_is() {
 }
 
 #[test]
+fn lost_totals_count_as_missing_until_they_are_sent_again() {
+    let mut rig = Rig::new();
+    rig.run(0..=2);
+    rig.ledger.clear();
+    rig.compare_kept();
+    rig.save();
+    rig.restart();
+    assert!(rig.site.has_missing());
+
+    rig.resend();
+    assert!(!rig.site.has_missing());
+}
+
+#[test]
 fn a_lost_retraction_is_sent_again() {
     let mut rig = Rig::new();
     rig.run(0..=2);
