@@ -234,6 +234,24 @@ fn a_stated_zone_wins_over_that_of_a_date_but_not_of_a_time() {
 }
 
 #[test]
+fn a_layout_that_was_saved_with_the_offset_of_the_dates_keeps_it_and_warns() {
+    // As 0.8.0 saved it.
+    const SAVED: &str = "[[table]]
+headings = ['date', 'time', 'Consumption (Wh)']
+local_times = false
+step_seconds = [3600]
+read.columns.'Consumption (Wh)' = { counter = false, flow = 'drawn', unit = 'Wh' }";
+
+    for (format, warnings) in [("%FT00:00:00Z;%T", 1), ("%FT00:00:00Z;%TZ", 0)] {
+        let file = table("date;time", START, HOUR, |at| utc(at, format));
+        let found = try_read("a.csv", file.as_bytes(), &format!("{STARTS}{SAVED}")).expect(format);
+
+        assert_placed(&found, START, HOUR);
+        assert_eq!(found.summary.guesses().count(), warnings, "{format}");
+    }
+}
+
+#[test]
 fn an_offset_is_a_zone() {
     let file = table("start", START, HOUR, |at| utc(at, "%F %R")).replace("Consumption", "drawn");
     let read_in = |zone: &str| {

@@ -170,3 +170,50 @@ pub(crate) fn of_meter(meter: &str) -> Option<&'static str> {
         _ => return None,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+    use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
+
+    use super::{fixed_offset, iana_zone, named};
+
+    #[test]
+    fn random_text_is_left_alone_or_names_a_zone_with_its_offset() {
+        const STARTS: [&str; 6] = ["", "UTC", "UTC+", "gmt -", "+", "\u{2212}"];
+        const PARTS: [&str; 12] = [
+            "0",
+            "1",
+            "08",
+            "14",
+            "30",
+            ":45",
+            ":",
+            "-",
+            " ",
+            ".",
+            "\u{e9}",
+            "99999999999",
+        ];
+        let mut random = StdRng::seed_from_u64(1);
+        let mut accepted = 0;
+
+        for _ in 0..5_000 {
+            let mut name = STARTS[random.random_range(0..STARTS.len())].to_owned();
+            for _ in 0..random.random_range(0..5) {
+                name.push_str(PARTS[random.random_range(0..PARTS.len())]);
+            }
+
+            let Some(offset) = fixed_offset(&name) else {
+                assert_eq!(iana_zone(&name), name);
+                continue;
+            };
+            let zone = named(&name).expect(&name);
+            assert_eq!(zone.to_offset(Timestamp::UNIX_EPOCH), offset, "{name}");
+            assert!(offset.seconds() <= 0 || name.contains('+'), "{name}");
+            accepted += 1;
+        }
+
+        assert!(accepted > 100, "{accepted}");
+    }
+}

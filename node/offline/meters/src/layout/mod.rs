@@ -556,6 +556,9 @@ impl Layout {
                 Advice::choices(Key::Zone).then(" or ", Advice::set(Key::Zone, "UTC-6")),
             )
         })?;
+        notes
+            .assumed
+            .extend(time_columns::saved_utc_warning(table, &when));
         reasons::other_times::review(
             table,
             all_times,

@@ -128,6 +128,9 @@ fn western_australia_keeps_its_own_time() {
     assert_refused(&western, "--time-zone Australia/Perth");
     let first = |text: &str, zone: &str| read(text, &format!("time_zone = '{zone}'")).flows()[0];
     assert_eq!(first(&western, "Australia/Perth"), (MIDNIGHT + 8, 250));
+    for zone in ["UTC+8", "+08:00", "Etc/GMT-8"] {
+        assert_eq!(first(&western, zone), (MIDNIGHT + 8, 250), "{zone}");
+    }
     assert_eq!(first(&western, "Australia/Brisbane"), (MIDNIGHT, 250));
     assert_eq!(first(&nem12(&day), "Australia/Adelaide"), (MIDNIGHT, 250));
 }

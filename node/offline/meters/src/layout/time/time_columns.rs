@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use jiff::tz::Offset;
 
+use crate::base::advice::Advice;
+use crate::base::decision::{Assumption, Point, Strict};
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
 use crate::input::time_format;
 use crate::layout::candidate::Candidate;
@@ -25,17 +27,14 @@ pub(crate) struct TimeCell {
 
 impl TimeCell {
     pub(in crate::layout) fn new(table: &Candidate<'_>, date: usize, time: Option<usize>) -> Self {
-        // R writes a spreadsheet's dates as midnight in UTC, whatever the zone of its times is.
-        let is_utc_midnight =
-            |written: ParsedTime| written.seconds == Some(0) && written.offset == Some(Offset::UTC);
-        let mut dates = table.cells(date).filter_map(|cell| ParsedTime::parse(cell, None));
+        let may_be_local = table.saved.is_none_or(|saved| saved.local_times);
 
         Self {
             date,
             time,
             is_end: false,
             midnight_ends_day: false,
-            ignores_date_offset: time.is_some() && states_local_zone(table) && dates.all(is_utc_midnight),
+            ignores_date_offset: time.is_some() && may_be_local && zone_overrides_dates(table, date),
         }
     }
 
@@ -70,10 +69,40 @@ impl TimeCell {
     }
 }
 
-/// Whether the user has stated another zone than UTC. A community's zone says nothing about prices or saved tables.
+/// Whether a stated zone wins over the offset in a column of dates.
+fn zone_overrides_dates(table: &Candidate<'_>, date: usize) -> bool {
+    // R writes a spreadsheet's dates as midnight in UTC, whatever the zone of its times is.
+    let is_utc_midnight =
+        |written: ParsedTime| written.seconds == Some(0) && written.offset == Some(Offset::UTC);
+    let mut dates = table.cells(date).filter_map(|cell| ParsedTime::parse(cell, None));
+
+    states_local_zone(table) && dates.all(is_utc_midnight)
+}
+
+/// The warning for a saved layout that reads times in their dates' UTC, where a new one would take the stated zone.
+pub(in crate::layout) fn saved_utc_warning(table: &Candidate<'_>, when: &TimeColumns) -> Option<Assumption> {
+    let (TimeColumns::Between(cell, _) | TimeColumns::One(cell, _)) = when else {
+        return None;
+    };
+    if table.saved?.local_times
+        || table.written(cell.time?)?.offset.is_some()
+        || !zone_overrides_dates(table, cell.date)
+    {
+        return None;
+    }
+
+    let what = "times are in UTC like their dates, as when the layout was saved, and not in the stated zone";
+    let advice = Advice::words("a new layout, saved with the zone of the times");
+    Some(Assumption {
+        only_warns: true,
+        ..Assumption::inferred(Point::Other, what, advice).strict(Strict::Passes)
+    })
+}
+
+/// Whether the user has stated another zone than UTC. A community's zone says nothing about prices.
 fn states_local_zone(table: &Candidate<'_>) -> bool {
     let mut zone = table.user.time_zone.as_deref();
-    if !table.is_series && table.saved.is_none() {
+    if !table.is_series {
         zone = zone.or(table.user.usual_zone.as_deref());
     }
     zone.is_some_and(|zone| zone != "UTC")
