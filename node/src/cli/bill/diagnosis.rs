@@ -49,13 +49,14 @@ pub(super) fn covers_meters(diagnoses: &[Diagnosis]) -> bool {
 
 /// Why `--complete` refuses the bill; `None` if it doesn't.
 pub(super) fn why_incomplete(diagnoses: Option<&[Diagnosis]>, last_epoch: u64) -> Option<&'static str> {
+    const NO_PPA: &str =
+        "the asset has no PPA in this period, so nothing was checked. If that is intended, use --strict";
+
     let Some(diagnoses) = diagnoses else {
         return Some("it couldn't be checked");
     };
     let Some(first) = diagnoses.first() else {
-        return Some(
-            "the asset has no PPA in this period, so nothing was checked. If that is intended, use --strict",
-        );
+        return Some(NO_PPA);
     };
     let Some(checked_before) = first.checked_before else {
         return Some("it wasn't checked, because it isn't for payment or the node runs an older release");
@@ -68,9 +69,12 @@ pub(super) fn why_incomplete(diagnoses: Option<&[Diagnosis]>, last_epoch: u64) -
     let is_tolerated =
         |cause: &Cause| [Cause::ESTIMATED_VALUES, Cause::PROPOSED].contains(&cause.code.as_str());
     let mut causes = diagnoses.iter().flat_map(|diagnosis| &diagnosis.causes);
-    causes
-        .any(|cause| cause.warning && !is_tolerated(cause))
-        .then_some("the warnings above say what it lacks")
+    if causes.any(|cause| cause.warning && !is_tolerated(cause)) {
+        return Some("the warnings above say what it lacks");
+    }
+
+    // An offer or a PPA that starts later has a diagnosis too, although no meter was checked for it.
+    (!covers_meters(diagnoses)).then_some(NO_PPA)
 }
 
 /// The warnings, and then the notes.
@@ -125,8 +129,11 @@ mod tests {
                 Cause::warning(code, String::new()),
                 Cause::note(Cause::DATES, String::new()),
             ];
-            let response = json!([{"contractId": "sun", "causes": causes, "checkedBefore": 10}]);
-            assert_eq!(is_complete(response), passes, "{code}");
+            for active in [true, false] {
+                let sun =
+                    json!({"contractId": "sun", "active": active, "causes": causes, "checkedBefore": 10});
+                assert_eq!(is_complete(json!([sun])), passes && active, "{code}, {active}");
+            }
         }
     }
 }

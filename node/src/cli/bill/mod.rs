@@ -53,8 +53,9 @@ pub(super) struct Command {
     #[arg(long)]
     strict: bool,
     /// Like --strict, but also fail if a meter value is missing or cleared, the period hasn't ended, a PPA or a change awaits approval,
-    /// or this couldn't be checked. Other estimates pass, and so do offers that you haven't signed, and third parties and requests that
-    /// your key may not read.
+    /// or this couldn't be checked. Other estimates pass, and so do offers that you haven't signed, and third parties that your key
+    /// may not read. The bill also passes despite a waiting change that your key can't see: only admins, its signers and those who
+    /// must still approve it can.
     #[arg(long)]
     complete: bool,
     /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous period, and warns of any
