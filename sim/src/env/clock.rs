@@ -23,6 +23,10 @@ impl Time {
         }
     }
 
+    pub(crate) fn is_real(&self) -> bool {
+        self.real_since.is_some()
+    }
+
     /// Real time, starting now. Only for runs with real processes, which are not reproducible.
     pub fn real() -> Self {
         Time {

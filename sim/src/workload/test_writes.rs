@@ -89,8 +89,8 @@ impl<'a> TestWrites<'a> {
             }
 
             let is_calm = now_ms >= disturbed_ms + CALM_AFTER_MS;
-            // At their full rate, the ticks could keep an overloaded cluster from ever recovering.
-            let is_overdue = now_ms >= self.load.until_ms + CALM_TICK_MS;
+            // At their full rate, the ticks could keep overloaded processes from ever recovering.
+            let is_overdue = self.time.is_real() && now_ms >= self.load.until_ms + CALM_TICK_MS;
             if (is_calm || is_overdue) && now_ms < sent_ms + CALM_TICK_MS {
                 continue;
             }
