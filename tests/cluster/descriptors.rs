@@ -24,9 +24,12 @@ fn idle_connections_leave_descriptors_for_the_log_snapshots_the_archive_and_peer
         let connect = |_| TcpStream::connect(&address).expect("the node listens");
         (0..LIMIT).map(connect).collect()
     };
-    let clients = hold(cluster.api(3));
+
+    let mut clients = hold(cluster.api(3));
     let health = Request::get(&cluster.api(3), "/healthz");
     let refused = eventually("node 3 refuses clients", SOON, || {
+        // A file that the node had open meanwhile leaves a free descriptor behind.
+        clients.extend(TcpStream::connect(cluster.api(3)));
         health.send().filter(|answer| !answer.is_ok())
     });
     assert_eq!((refused.status, refused.code()), (429, "busy"));
