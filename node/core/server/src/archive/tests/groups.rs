@@ -301,7 +301,14 @@ async fn every_kind_of_file_keeps_its_released_bytes() {
     node.book(5, 11).await;
     node.archive().await;
 
-    let expected = ["GOLDEN"];
+    let expected = [
+        "0000000000003-seals-5629fbc3cfa91b6b.parquet",
+        "0000000000003-statements-6344e0fc568a6c08.parquet",
+        "0000000000004-0000000000007-seals-10b89d2dbeba7df5.parquet",
+        "0000000000004-0000000000007-statements-327a240a5569a23f.parquet",
+        "0000000000005-late-seals-900d977b84d225ae.parquet",
+        "0000000000005-late-statements-eea24d7f817a085b.parquet",
+    ];
     assert_eq!(Vec::from_iter(node.files()), expected);
 }
 
