@@ -142,7 +142,7 @@ impl Request {
             request = request.header("content-type", self.content_type);
         }
         if let Some(key) = &self.key {
-            request = request.header("idempotency-key", key);
+            request = request.header("idempotency-key", key.as_bytes());
         }
         for (name, value) in &self.headers {
             request = request.header(*name, value);

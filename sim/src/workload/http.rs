@@ -176,7 +176,7 @@ impl Http {
             .header("host", "node")
             .header("content-type", kind);
         if let Some(key) = key {
-            request = request.header("idempotency-key", key);
+            request = request.header("idempotency-key", key.as_bytes());
         }
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));

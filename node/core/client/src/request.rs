@@ -123,7 +123,8 @@ impl ApiRequest {
             request = request.header("content-type", self.content_type);
         }
         if let Some(key) = &self.key {
-            request = request.header("idempotency-key", key);
+            // As a string, a header may have only ASCII characters.
+            request = request.header("idempotency-key", key.as_bytes());
         }
         request
             .body(self.body.clone().unwrap_or_default())

@@ -225,3 +225,13 @@ async fn a_call_that_gives_up_has_a_nodes_explanation_although_another_node_is_s
         );
     }
 }
+
+#[tokio::test]
+async fn an_idempotency_key_need_not_be_ascii() {
+    let (node, mut requests) = serving(reply("200 OK", "{}")).await;
+    let client = Client::new([node], PATIENCE);
+    let request = ApiRequest::once("asset.upsert", &json!({"assetId": "roof"}), "März");
+
+    client.call(0, &request).await.expect("an answer");
+    assert_eq!(next_key(&mut requests).await, "März");
+}
