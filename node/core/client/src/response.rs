@@ -90,9 +90,12 @@ impl ApiResponse {
     #[must_use]
     pub fn explanation(&self) -> String {
         let refusal = format!("{} answered {} {}", self.node, self.status, self.code());
-        match self.message() {
-            "" => refusal,
-            message => format!("{refusal}: {message}"),
+
+        // A proxy's message may be a whole web page. That of a redirect is our own.
+        let is_ours = self.now.is_some() || self.code() == "redirect";
+        match is_ours && !self.message().is_empty() {
+            true => format!("{refusal}: {}", self.message()),
+            false => refusal,
         }
     }
 
