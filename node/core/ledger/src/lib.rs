@@ -1,7 +1,7 @@
 //! The pure core of GridSeal: the state machine that every node runs.
 //!
 //! Two [`Ledger`]s that apply the same entries in the same order have the same state and the same seals, byte for byte. [`Ledger::apply`]
-//! is total, deterministic and never panics; invalid input yields a refusal.
+//! is total, deterministic and never panics; invalid input yields a refusal. `examples/lesson.rs` books and seals a trade.
 //!
 //! Each folder uses only those below it:
 //!
