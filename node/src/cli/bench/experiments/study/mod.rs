@@ -114,6 +114,10 @@ pub(super) async fn run(
     })
 }
 
+/// The studies of one shape of files. A job that measures reading has a single member, so that it computes no trades.
+///
+/// `sharing` shares energy in proportion to demand, and the others add to that. The lines are overloaded in about a fifth of the
+/// quarter-hours, so that their job includes the cutting of load.
 fn jobs(town: Town, shape: Shape) -> Vec<Job> {
     let job = |name, community, is_optional| Job {
         name,
