@@ -14,6 +14,7 @@
 //! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
 //! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Since 0.6.0, also
 //!   a backup with its cluster file, and a proof with endorsements. Made by `forward.sh`.
+//! - `resend.tar.gz`: a recovered node, and its forwarder's folder before and after it has found the lost totals. Made by `resend.sh`.
 //! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked readings, and a forwarder that awaits consent,
 //!   with its metrics. Made by `unfinished.sh`.
 //! - `cleared.tar.gz`: a node that `gridseal up` founded, with its log and with values that `import --clear` has marked. Made by `cleared.sh`.
@@ -49,6 +50,7 @@ mod market;
 mod parties;
 mod paths;
 mod recording;
+mod resend;
 mod send;
 mod shape;
 mod simulator;
