@@ -136,3 +136,23 @@ fn released_trades_deliver_and_bill_the_same() {
         run(dir.path(), "scenario trade.toml");
     }
 }
+
+#[test]
+fn a_sweep_of_a_trade_keeps_its_released_columns() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    std::fs::write(dir.path().join("trade.toml"), include_str!("0.9.0/trade.toml")).expect("a copy");
+    run(
+        dir.path(),
+        "sweep trade.toml --parameter start=1500ms --out swept",
+    );
+
+    for line in lines("sweep-columns.txt") {
+        let (table, columns) = line.split_once(' ').expect("a table and its columns");
+        let text = std::fs::read_to_string(dir.path().join("swept").join(table)).expect(table);
+        let rest = text.strip_prefix(columns);
+        assert!(
+            rest.is_some_and(|rest| rest.starts_with([',', '\n'])),
+            "{table}: {text}"
+        );
+    }
+}
