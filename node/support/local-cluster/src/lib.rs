@@ -4,6 +4,7 @@
 mod cluster_file;
 mod process;
 mod proxy;
+mod throttle;
 
 pub use cluster_file::{NodeAddresses, cluster_file, free_address};
 pub use process::{NodeProcess, NodeSpec, last_log_line, read_log};

@@ -18,6 +18,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
+use crate::throttle::Throttle;
+
 const MAGIC: &[u8] = b"GSPEER";
 const HELLO: usize = 67;
 const MAGIC_AT: std::ops::Range<usize> = 8..14;
@@ -28,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const IN_FLIGHT: usize = 256 << 10;
 
 /// The faults on one direction of a link.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 struct Link {
     /// So many faults cut it just now.
     cuts: u32,
@@ -36,8 +38,8 @@ struct Link {
     refusals: u32,
     /// How long bytes take, milliseconds.
     delay_ms: u64,
-    /// How many bytes a second it carries; without, all.
-    rate: Option<u64>,
+    /// Limits its rate, possibly together with that of other links.
+    throttle: Option<Arc<Throttle>>,
     /// How often connections were reset, and how many more bytes the last reset let through.
     resets: (u64, usize),
 }
@@ -117,7 +119,16 @@ impl Proxy {
 
     /// Limits the link to `rate` bytes per second; `None` ends the limit.
     pub fn slow(&self, from: u64, to: u64, rate: Option<u64>) {
-        self.change(from, to, |link| link.rate = rate.map(|rate| rate.max(1)));
+        self.limit_uplink(from, &[to], rate);
+    }
+
+    /// Limits all that a node sends to these peers to `rate` bytes per second; `None` ends the limit.
+    #[doc(hidden)]
+    pub fn limit_uplink(&self, from: u64, peers: &[u64], rate: Option<u64>) {
+        let throttle = rate.map(Throttle::new).map(Arc::new);
+        for to in peers {
+            self.change(from, *to, |link| link.throttle.clone_from(&throttle));
+        }
     }
 
     /// Resets every connection between two, each after at most `after` more bytes per direction, possibly mid-frame.
@@ -200,10 +211,14 @@ async fn pump(
     resets: u64,
     first: Vec<u8>,
 ) -> io::Result<()> {
-    let mut queue = VecDeque::from([(Instant::now(), first)]);
-    let mut size = 0_usize;
+    let mut size = first.len();
+    let delay = Duration::from_millis(link.borrow().delay_ms);
+    let mut queue = VecDeque::from([(Instant::now() + delay, first)]);
+    // When the throttle lets the next bytes pass, and how many.
+    let mut turn: Option<(Instant, usize)> = None;
     let mut ended = false;
     let mut buffer = vec![0; 16 << 10];
+
     loop {
         let now = link.borrow_and_update().clone();
         if now.resets.0 != resets {
@@ -216,25 +231,30 @@ async fn pump(
             }
             return Err(io::ErrorKind::ConnectionReset.into());
         }
+
         let open = now.cuts == 0;
-        let due = queue.front().map(|(due, _)| *due);
+        let due = turn.map(|(due, _)| due).or(queue.front().map(|(due, _)| *due));
         if open && ended && due.is_none() {
             return to.shutdown().await;
         }
+
         tokio::select! {
-            changed = link.changed() => or_closed(changed)?,
+            changed = link.changed() => {
+                or_closed(changed)?;
+                turn = None;
+            }
             () = sleep_until(due.unwrap_or_else(Instant::now)), if open && due.is_some() => {
-                if let Some((_, bytes)) = queue.pop_front() {
-                    size = size.saturating_sub(bytes.len());
-                    to.write_all(&bytes).await?;
-                    if let Some(rate) = now.rate {
-                        let ms = (bytes.len() as u64).saturating_mul(1_000) / rate;
-                        let written = Instant::now();
-                        if let Some((due, _)) = queue.front_mut() {
-                            *due = (*due).max(written + Duration::from_millis(ms));
-                        }
-                    }
+                let Some((_, bytes)) = queue.front_mut() else { continue };
+                if let (Some(throttle), None) = (&now.throttle, turn) {
+                    turn = Some(throttle.reserve(Instant::now(), bytes.len()));
+                    continue;
                 }
+
+                let len = turn.take().map_or(bytes.len(), |(_, len)| len);
+                to.write_all(&bytes[..len]).await?;
+                size -= len;
+                bytes.drain(..len);
+                queue.pop_front_if(|(_, bytes)| bytes.is_empty());
             }
             read = from.read(&mut buffer), if open && !ended && size < IN_FLIGHT => {
                 let read = read?;
@@ -394,6 +414,32 @@ mod tests {
             "{:?}",
             sent.elapsed()
         );
+    }
+
+    #[tokio::test]
+    async fn connections_share_an_uplink_until_its_limit_ends() {
+        let (proxy, address, first) = echo().await;
+        let mut streams = [first, greeted(&address).await];
+        for stream in &mut streams {
+            echoed(stream, HELLO).await.expect("hello");
+        }
+        let bytes = Vec::from_iter((0..10_000_u32).map(|n| n.to_le_bytes()[0]));
+
+        let began = Instant::now();
+        proxy.limit_uplink(1, &[2, 3], Some(50_000));
+        for stream in &mut streams {
+            stream.write_all(&bytes).await.expect("sent");
+        }
+        for stream in &mut streams {
+            assert_eq!(echoed(stream, bytes.len()).await.as_ref(), Some(&bytes));
+        }
+        assert!(began.elapsed() >= Duration::from_millis(400));
+
+        proxy.slow(1, 2, Some(1));
+        streams[0].write_all(&bytes).await.expect("sent");
+        assert!(silent(&mut streams[0]).await);
+        proxy.slow(1, 2, None);
+        assert_eq!(echoed(&mut streams[0], bytes.len()).await, Some(bytes));
     }
 
     #[tokio::test]
