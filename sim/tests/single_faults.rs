@@ -31,7 +31,10 @@ fn fields(name: &str) -> Vec<String> {
         | "restart-follower" => only(""),
         _ if name.ends_with("-leader") => only(""),
         "good-link" => only("from = 1\nto = 2"),
-        "one-way" | "slow-link" | "lossy-link" | "breaking-link" => only("from = 'leader'\nto = 2"),
+        "slow-link" => ["", "by = '1ms'", "by = '10s'"]
+            .map(|by| format!("from = 'leader'\nto = 2\n{by}"))
+            .into(),
+        "one-way" | "refuse" | "lossy-link" | "breaking-link" => only("from = 'leader'\nto = 2"),
         "cut" | "reset" | "lose-connections" | "wrong-disk" => only("node = 'leader'\nother = 2"),
         "start" | "quick-node" | "quick-disk" | "free-disk" | "current-build" | "promote" | "transfer" => {
             only("node = 2")

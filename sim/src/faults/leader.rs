@@ -23,6 +23,7 @@ impl Fault {
                 *side = side.iter().copied().map(resolve).collect()
             }
             Fault::OneWay(a, b)
+            | Fault::Refuse(a, b)
             | Fault::Link(a, b, _)
             | Fault::Cut(a, b)
             | Fault::Reset(a, b)

@@ -1,8 +1,17 @@
-//! Which links a partition blocks, in the simulated network and between real processes alike.
+//! What a fault does to links, in the simulated network and between real processes alike.
 
-use super::Fault;
+use super::{Fault, LineProperty, LinkKind};
 
 impl Fault {
+    /// The property of a line that this fault sets. A link's fixed delay counts as half of a round trip.
+    pub(crate) fn line_value(&self) -> Option<(LineProperty, u64)> {
+        match *self.effect() {
+            Fault::Line(_, property, value) => Some((property, value)),
+            Fault::Link(.., LinkKind::Delayed(ms)) => Some((LineProperty::RoundTrip, ms.saturating_mul(2))),
+            _ => None,
+        }
+    }
+
     /// Whether this fault blocks the direction from one of the `nodes` to another.
     pub(crate) fn blocks(&self, nodes: &[u64], from: u64, to: u64) -> bool {
         match self {

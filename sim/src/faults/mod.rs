@@ -171,6 +171,8 @@ pub enum Fault {
     Smooth,
     /// Packets above this many bytes are lost between these nodes and the rest, in both directions. It ends as a partition does.
     TunnelMtu(BTreeSet<u64>, u64),
+    /// Resets the connections between two nodes, and refuses new ones from the first to the second. It ends as a partition does.
+    Refuse(u64, u64),
 }
 
 /// A kind of durable file.
@@ -291,6 +293,8 @@ pub enum LinkKind {
     Lossy,
     /// Connections are reset partway through a segment.
     Breaking,
+    /// Every segment takes this many milliseconds.
+    Delayed(u64),
 }
 
 impl fmt::Display for Fault {
@@ -378,6 +382,10 @@ impl fmt::Display for Fault {
             Fault::Shatter => f.write_str("all peer connections are reset and all peer links are cut"),
             Fault::Ring => f.write_str("each node reaches only its neighbours in a ring"),
             Fault::Bridge(node) => write!(f, "only n{node} reaches both halves"),
+            Fault::Refuse(from, to) => write!(f, "n{to} refuses connections from n{from}"),
+            Fault::Link(from, to, LinkKind::Delayed(ms)) => {
+                write!(f, "the link n{from} > n{to} takes {ms} ms")
+            }
             Fault::Link(from, to, kind) => write!(
                 f,
                 "the link n{from} > n{to} is {}",

@@ -27,11 +27,15 @@ impl SimNet {
         self.has_only_lines(LineProperty::is_supported)
     }
 
-    /// Whether the value of every line's property is acceptable.
+    /// Whether the value of every line's property is acceptable. A link's fixed delay counts as half of a round trip.
     pub(crate) fn has_only_lines(&self, accepts: impl Fn(LineProperty, u64) -> bool) -> bool {
         let state = self.0.lock();
         let mut values = state.lines.values.iter();
+        let latencies = state.links.values().map(|link| &link.quality.latency_ms);
+        let mut delays = latencies.filter(|ms| ms.start() == ms.end() && *ms.start() > 1);
+
         values.all(|((_, property), value)| accepts(*property, *value))
+            && delays.all(|ms| accepts(LineProperty::RoundTrip, ms.start().saturating_mul(2)))
     }
 
     #[cfg(test)]

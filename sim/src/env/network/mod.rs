@@ -61,6 +61,8 @@ struct NetState {
     sites: BTreeMap<IpAddr, IpAddr>,
     /// Machines that receive nothing on connections that others opened.
     undiallable: BTreeSet<IpAddr>,
+    /// The pairs of machines in which the second refuses connections from the first.
+    refusals: BTreeSet<(IpAddr, IpAddr)>,
     conns: BTreeMap<ConnId, Conn>,
     next_conn: ConnId,
     /// Packets in flight, ordered by arrival time and then by the order of sending.
@@ -190,6 +192,7 @@ impl SimNet {
             lines: Lines::default(),
             sites: BTreeMap::new(),
             undiallable: BTreeSet::new(),
+            refusals: BTreeSet::new(),
             conns: BTreeMap::new(),
             next_conn: 0,
             queue: BTreeMap::new(),
@@ -308,6 +311,14 @@ impl SimNet {
             let cuts = self.cuts();
             self.heal(|from, to| before.contains(&to) && !cuts.contains(&(from, to)));
         }
+    }
+
+    pub(crate) fn set_refusals(&self, refusals: BTreeSet<(IpAddr, IpAddr)>) {
+        self.0.lock().refusals = refusals;
+    }
+
+    pub(crate) fn is_refused(&self, from: IpAddr, to: IpAddr) -> bool {
+        self.0.lock().refusals.contains(&(from, to))
     }
 
     /// Places `machine` beside the node `site`: its traffic with other nodes takes that node's links, with their cuts and delays.
@@ -580,8 +591,10 @@ impl NetState {
         let Some(conn) = self.conns.get_mut(&id) else {
             return;
         };
+
+        let is_refused = self.refusals.contains(&(conn.ends[DIALER].addr.ip(), addr.ip()));
         match listener {
-            Some((backlog, boot)) if !conn.ends[DIALER].closed => {
+            Some((backlog, boot)) if !conn.ends[DIALER].closed && !is_refused => {
                 conn.ends[ACCEPTER].boot = boot;
                 backlog.arrived.push_back(id);
                 self.wake.extend(backlog.waker.take());

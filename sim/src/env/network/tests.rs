@@ -280,3 +280,19 @@ fn a_tunnel_holds_up_large_packets_only_between_its_sides() {
         });
     }
 }
+
+#[test]
+fn a_refusal_keeps_out_the_connections_of_one_direction() {
+    run(1, async |net| {
+        let [a, b, c] = [1, 2, 3].map(|node| net.attach(ip(node), false));
+        let _listeners = (a.listen("10.0.0.1:80").await, b.listen("10.0.0.2:80").await);
+
+        net.set_refusals([(ip(1), ip(2))].into());
+        let error = a.dial("10.0.0.2:80").await.err().unwrap();
+        assert_eq!(error.kind(), io::ErrorKind::ConnectionRefused);
+        assert!(b.dial("10.0.0.1:80").await.is_ok() && c.dial("10.0.0.2:80").await.is_ok());
+
+        net.set_refusals([].into());
+        assert!(a.dial("10.0.0.2:80").await.is_ok());
+    });
+}

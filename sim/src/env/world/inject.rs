@@ -146,6 +146,7 @@ impl World {
             Fault::Heal => {
                 self.cuts.clear();
                 self.update_undiallable();
+                self.update_refusals();
                 self.update_tunnels();
                 self.net.heal(|_, _| true);
             }
@@ -154,6 +155,11 @@ impl World {
             Fault::Undiallable(_) => {
                 self.cut(fault, []);
                 self.update_undiallable();
+            }
+            Fault::Refuse(from, to) => {
+                self.cut(fault, []);
+                self.update_refusals();
+                self.net.reset(ip(*from), ip(*to));
             }
             Fault::TunnelMtu(..) => {
                 self.cut(fault, []);
@@ -642,6 +648,10 @@ pub(super) fn quality(kind: LinkKind) -> Quality {
         LinkKind::Good => good,
         LinkKind::Slow => Quality {
             latency_ms: 50..=300,
+            ..good
+        },
+        LinkKind::Delayed(ms) => Quality {
+            latency_ms: ms..=ms,
             ..good
         },
         LinkKind::Lossy => Quality {

@@ -497,6 +497,14 @@ impl World {
         self.net.set_undiallable(machines.collect());
     }
 
+    fn update_refusals(&self) {
+        let directions = self.cuts.iter().filter_map(|(fault, _)| match fault {
+            Fault::Refuse(from, to) => Some((ip(*from), ip(*to))),
+            _ => None,
+        });
+        self.net.set_refusals(directions.collect());
+    }
+
     fn update_tunnels(&self) {
         let tunnels = self.cuts.iter().filter_map(|(fault, _)| match fault {
             Fault::TunnelMtu(side, bytes) => Some(Tunnel {
@@ -516,6 +524,7 @@ impl World {
         };
         let (_, links) = self.cuts.remove(at);
         self.update_undiallable();
+        self.update_refusals();
         self.update_tunnels();
         let others = &self.cuts;
         let still_cut = |link: &Direction| others.iter().any(|(_, links)| links.contains(link));

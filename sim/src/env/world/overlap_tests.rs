@@ -42,6 +42,8 @@ const FAULTS: &[&str] = &[
     "do = 'corner-leader'",
     "do = 'stall-followers'",
     "do = 'slow-link', from = 1, to = 2",
+    "do = 'slow-link', from = 1, to = 2, by = '70ms'",
+    "do = 'refuse', from = 1, to = 2",
     "do = 'lossy-link', from = 1, to = 2",
     "do = 'breaking-link', from = 'leader', to = 2",
     "do = 'round-trip', node = 1, by = '300ms'",
@@ -76,6 +78,7 @@ enum Effect {
     /// The node is down or paused.
     Still(u64),
     Undiallable,
+    Refused,
     /// Node 3 is behind a tunnel.
     Tunnel,
     Link,
@@ -119,6 +122,7 @@ impl Effects {
             effects.add(Effect::Line(property), net.line(ip(1), property));
         }
         effects.add(Effect::Undiallable, !net.is_diallable(ip(1)));
+        effects.add(Effect::Refused, net.is_refused(ip(1), ip(2)));
         effects.add(Effect::Tunnel, net.loses_large_packets(ip(3)));
         effects.add(Effect::Link, badness(&net.quality(ip(1), ip(2))));
         effects.add(Effect::SlowNode, world.slow.contains(&1));
@@ -150,6 +154,7 @@ impl Effects {
                     (2..=NODES).for_each(|node| effects.add(Effect::Still(node), true))
                 }
                 Fault::Undiallable(_) | Fault::UndiallableLeader(_) => effects.add(Effect::Undiallable, true),
+                Fault::Refuse(..) => effects.add(Effect::Refused, true),
                 Fault::Link(.., kind) => effects.add(Effect::Link, badness(&quality(kind))),
                 Fault::Line(_, property, value) => effects.add(Effect::Line(property), value),
                 Fault::TunnelMtu(..) => effects.add(Effect::Tunnel, true),

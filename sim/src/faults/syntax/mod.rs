@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use self::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
-    Time, Tunnel,
+    SlowLink, Time, Tunnel,
 };
 pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
@@ -34,6 +34,8 @@ enum Arguments {
     Pause,
     /// A slow disk, which takes an optional sync latency.
     SlowDisk,
+    /// A slow link, which takes an optional latency.
+    SlowLink,
     /// A clock jump, which takes an offset.
     ClockJump,
     /// A property of the named nodes' lines, or of all.
@@ -43,7 +45,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 65] = [
+static NAMES: [(&str, Arguments); 66] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -61,7 +63,7 @@ static NAMES: [(&str, Arguments); 65] = [
     ("reset", Pair(Fault::Reset)),
     ("lose-connections", Pair(Fault::Lose)),
     ("good-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Good))),
-    ("slow-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Slow))),
+    ("slow-link", SlowLink),
     ("lossy-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Lossy))),
     (
         "breaking-link",
@@ -112,6 +114,7 @@ static NAMES: [(&str, Arguments); 65] = [
     ("zero-log-end", Nodes(Fault::ZeroLogEnd)),
     ("smooth", NoFields(Fault::Smooth)),
     ("tunnel-mtu", Tunnel),
+    ("refuse", Direction(Fault::Refuse)),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -128,6 +131,7 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
         .iter()
         .filter(|(_, takes)| !matches!(takes, Line(property) if property.is_wide_area()))
         .map(|(name, _)| *name)
+        .filter(|name| *name != "refuse")
 }
 
 impl Arguments {
@@ -139,6 +143,7 @@ impl Arguments {
             Nodes(_) => "node or nodes",
             Pair(_) => "node, other",
             Direction(_) => "from, to",
+            SlowLink => "from, to, by",
             Side => "nodes",
             Tunnel => "nodes, by",
             Crash(_) | File(_) => "node or nodes, loses",
@@ -166,6 +171,7 @@ impl Arguments {
             (CrashAtFile, _) => matches!(fault, Fault::CrashAtFile(_) | Fault::CrashAtFileKind(..)),
             (Pause, _) => matches!(fault, Fault::Pause(..)),
             (SlowDisk, _) => matches!(fault, Fault::SlowDisk(_, true) | Fault::LateDisk(..)),
+            (SlowLink, _) => matches!(fault, Fault::Link(.., LinkKind::Slow | LinkKind::Delayed(_))),
             (ClockJump, _) => matches!(fault, Fault::Clock(..)),
             _ => false,
         }
@@ -186,6 +192,7 @@ impl Fault {
             Fault::Partition(side) | Fault::TunnelMtu(side, _) => side.iter().copied().collect(),
             Fault::Ends(cut) => cut.nodes(),
             Fault::OneWay(a, b)
+            | Fault::Refuse(a, b)
             | Fault::Link(a, b, _)
             | Fault::Cut(a, b)
             | Fault::Reset(a, b)
@@ -229,7 +236,7 @@ impl Fault {
         };
         match (self, &self.nodes()[..]) {
             (Fault::Partition(_) | Fault::TunnelMtu(..), side) => add("nodes", &format!("{side:?}")),
-            (Fault::OneWay(..) | Fault::Link(..), [from, to]) => {
+            (Fault::OneWay(..) | Fault::Refuse(..) | Fault::Link(..), [from, to]) => {
                 add("from", from);
                 add("to", to);
             }
@@ -250,7 +257,9 @@ impl Fault {
             }
             Fault::TunnelMtu(_, bytes) => add("by", &quoted(LineProperty::Mtu.format(*bytes))),
             Fault::CrashAtFileKind(_, file) => add("file", &quoted(file.dir().into())),
-            Fault::LateDisk(_, ms) => add("by", &quoted(duration(*ms))),
+            Fault::LateDisk(_, ms) | Fault::Link(.., LinkKind::Delayed(ms)) => {
+                add("by", &quoted(duration(*ms)))
+            }
             Fault::Clock(_, ms) => {
                 let sign = if *ms < 0 { "-" } else { "" };
                 add("by", &quoted(format!("{sign}{}", duration(ms.unsigned_abs()))));
@@ -287,6 +296,7 @@ impl Fault {
             | Fault::Ring
             | Fault::Shatter
             | Fault::Undiallable(_)
+            | Fault::Refuse(..)
             | Fault::TunnelMtu(..)
             | Fault::Bridge(_) => Some(self.clone().ends()),
             Fault::Link(from, to, _) => Some(Fault::Link(*from, *to, LinkKind::Good)),

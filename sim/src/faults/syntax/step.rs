@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
-    Time, Tunnel,
+    SlowLink, Time, Tunnel,
 };
 use super::{END_PREFIX, NAMES, names, node_id};
 use crate::faults::duration::{DurationText, duration, read_duration};
@@ -40,7 +40,7 @@ pub struct Step {
     /// The time until the fault is undone.
     #[serde(rename = "for")]
     pub lasts: Option<DurationText>,
-    /// The offset of a clock jump (`1h` or `-300ms`), the maximum sync latency of a slow disk, or the value of a line property.
+    /// The offset of a clock jump (`1h` or `-300ms`), the latency of a slow disk or link, or the value of a line property.
     pub by: Option<String>,
     /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that the fault affects.
     #[serde(alias = "file")]
@@ -177,8 +177,8 @@ impl TimedFault {
     }
 }
 
-/// The highest sync latency that `slow-disk` accepts.
-const MAX_SYNC_MS: u64 = 10_000;
+/// The highest latency that `slow-disk` and `slow-link` accept.
+const MAX_LATENCY_MS: u64 = 10_000;
 
 /// The highest allowed node id.
 pub const MOST: u64 = 20;
@@ -270,6 +270,22 @@ impl Fields<'_> {
             )),
             Some(bytes) => Ok(bytes),
         }
+    }
+
+    /// Reads the optional `by` as a latency in milliseconds.
+    fn latency(&self) -> Result<Option<u64>, String> {
+        let Some(by) = &self.step.by else {
+            return Ok(None);
+        };
+
+        let ms = read_duration(by).map_err(|e| format!("`by`: {e}"))?;
+        if !(1..=MAX_LATENCY_MS).contains(&ms) {
+            return Err(format!(
+                "`by` is `{by}`; expected 1ms to {}",
+                duration(MAX_LATENCY_MS)
+            ));
+        }
+        Ok(Some(ms))
     }
 
     /// Reads `for`, for faults that require it.
@@ -398,18 +414,14 @@ impl Fields<'_> {
                 let ms = self.lasts()?;
                 self.each(|node| Fault::Pause(node, ms))
             }
-            SlowDisk => {
-                let Some(by) = &step.by else {
-                    return self.each(|node| Fault::SlowDisk(node, true));
-                };
-                let ms = time("by", by)?;
-                if !(1..=MAX_SYNC_MS).contains(&ms) {
-                    return Err(format!(
-                        "`by` is `{by}`; expected 1ms to {}",
-                        duration(MAX_SYNC_MS)
-                    ));
-                }
-                self.each(|node| Fault::LateDisk(node, ms))
+            SlowDisk => match self.latency()? {
+                Some(ms) => self.each(|node| Fault::LateDisk(node, ms)),
+                None => self.each(|node| Fault::SlowDisk(node, true)),
+            },
+            SlowLink => {
+                let (from, to) = self.two(("from", step.from), ("to", step.to))?;
+                let kind = self.latency()?.map_or(LinkKind::Slow, LinkKind::Delayed);
+                Ok(vec![Fault::Link(from, to, kind)])
             }
             ClockJump => {
                 let by = step.by.as_deref();

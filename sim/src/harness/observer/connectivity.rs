@@ -89,6 +89,13 @@ pub(super) fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     }
 }
 
+/// Whether two nodes can talk to each other, whichever of them opens the connection. The promises of progress rely only on such links.
+pub(super) fn fully_connected(world: &World) -> impl Fn(u64, u64) -> bool {
+    let connected = connected(world);
+    let is_refused = |from, to| world.net().is_refused(host::ip(from), host::ip(to));
+    move |a, b| connected(a, b) && !is_refused(a, b) && !is_refused(b, a)
+}
+
 /// The largest fully connected set of voters among `nodes` (which must be sorted) that is a majority of every configuration. Ties go
 /// to the lowest ids. Nearly always this is the set of all those voters.
 pub(super) fn largest_majority(

@@ -7,7 +7,7 @@ use checkers::consensus::situation::{Condition, Grade, MAX_SYNC_MS, Situation};
 use server::gateway::{Backend as _, Gateway};
 
 use super::Observer;
-use super::connectivity::connected;
+use super::connectivity::fully_connected;
 use crate::case::timing::limits_percent;
 use crate::env::host::Host;
 use crate::env::world::World;
@@ -145,7 +145,7 @@ impl Observer {
             };
             (host.id(), condition)
         };
-        let is_linked = connected(world);
+        let is_linked = fully_connected(world);
         let pairs = voters
             .iter()
             .flat_map(|&a| voters.range(a + 1..).map(move |&b| (a, b)));

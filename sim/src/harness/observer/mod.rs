@@ -40,7 +40,7 @@ use crate::workload::roster;
 
 use self::blocks::Blocks;
 use self::changes::Changes;
-use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
+use self::connectivity::{Connectivity, Debounce, fully_connected, largest_majority};
 use self::hung_disks::HungDisks;
 use self::lasting::LastingWatch;
 use self::topology::TopologyLog;
@@ -523,7 +523,7 @@ impl Observer {
         }
         let majority = |nodes: &[&Host]| {
             let nodes: Vec<u64> = nodes.iter().map(|host| host.id()).collect();
-            largest_majority(&nodes, connected(world), &self.configs)
+            largest_majority(&nodes, fully_connected(world), &self.configs)
         };
         let mut awake: Vec<&Host> = world.nodes().iter().filter(|host| host.is_awake(now)).collect();
         // Peers reject a node that lost its disk or runs a newer build, and can't commit with one whose syncs take seconds.

@@ -31,7 +31,9 @@ impl TopologyLog {
             }
             let is_diallable = world.net().is_diallable(to.ip());
             for from in world.nodes().iter().filter(|from| from.id() != to.id()) {
-                if !is_diallable || from.is_newer() != to.is_newer() || !connected(from.id(), to.id()) {
+                let is_refused =
+                    world.net().is_refused(from.ip(), to.ip()) || from.is_newer() != to.is_newer();
+                if !is_diallable || is_refused || !connected(from.id(), to.id()) {
                     topology.blocked.insert((from.id(), to.id()));
                 }
             }
