@@ -119,11 +119,11 @@ fn gate_exhaust_keeps_the_trade_and_its_expectations() {
 
 #[test]
 fn real_processes_refuse_what_only_the_simulator_can_do_before_they_start() {
-    let keys = "rough = true\nexpect = ['at most 0 of unknown']\nfault = [{ at = '1s', do = 'slow-disk', node = 1, for = '1s' }]";
+    let keys = "rough = true\nfault = [{ at = '1s', do = 'hang-disk', node = 1, for = '1s' }, { at = '1s', do = 'packet-loss', by = '0.5%' }]";
     let folder = Folder::with(&[("s.toml", &format!("{CHANGING}{keys}"))]);
     assert_contains(
         &folder.run("chaos s.toml --data data", 2),
-        &["`rough`, the expectation `at most 0 of unknown` and the fault `slow-disk`."],
+        &["`rough`, a `packet-loss` that isn't a whole percentage and the fault `hang-disk`."],
     );
     assert_contains(&folder.run("chaos outage --data data", 2), &["`[community]`"]);
     assert!(!folder.path("data").exists());

@@ -41,6 +41,8 @@ pub(crate) struct Assessment<'a> {
     pub(crate) missed: Vec<Missed>,
     pub(crate) trade: Option<&'a TradeResult>,
     lacks_bills: bool,
+    /// The keys and expectations that a run on real processes left out.
+    only_simulated: Vec<String>,
     pub(crate) drawn_settings: &'a [DrawnSetting],
     /// Whether the run passed.
     pub(crate) ok: bool,
@@ -73,6 +75,16 @@ impl<'a> Assessment<'a> {
         }));
         missed.sort_by_key(|missed| missed.at_ms);
 
+        let mut ok = !case.fails_without_bills(report);
+        let mut only_simulated =
+            Vec::from_iter((report.is_real() && case.mix.thorough).then(|| "thorough".to_owned()));
+        for (what, verdict) in &expectations {
+            match verdict {
+                Verdict::OnlySimulated => only_simulated.push(what.clone()),
+                _ => ok &= verdict.is_met(),
+            }
+        }
+
         Assessment {
             report,
             programs: &run.programs,
@@ -82,7 +94,8 @@ impl<'a> Assessment<'a> {
             availability: run.availability(),
             latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
-            ok: expectations.iter().all(|(_, verdict)| verdict.is_met()) && !case.fails_without_bills(report),
+            ok,
+            only_simulated,
             guarantees,
             expectations,
             missed,
@@ -145,6 +158,11 @@ impl<'a> Assessment<'a> {
         if !self.missed.is_empty() {
             parts.push(counted(self.missed.len() as u64, "fault(s) never struck"));
         }
+        if !self.only_simulated.is_empty() {
+            let quoted = self.only_simulated.iter().map(|what| format!("`{what}`"));
+            parts.push(format!("only simulated: {}", list(quoted)));
+        }
+
         format!(
             "{}: {}",
             if self.ok { "PASSED" } else { "FAILED" },
@@ -186,6 +204,7 @@ impl<'a> Assessment<'a> {
             .map(|(node, why)| json!({"node": node, "why": why}))
             .collect();
         object["never_struck"] = json!(self.missed);
+        object["only_simulated"] = json!(self.only_simulated);
         object["availability"] = json!(self.availability);
         object["latency"] = json!(self.latency);
         object["nodes_agree"] = json!(self.nodes_agree());
@@ -199,7 +218,7 @@ impl<'a> Assessment<'a> {
 /// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there are none.
 fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
     let (mut all, mut met, mut unchecked) = (0, 0, 0);
-    for verdict in verdicts {
+    for verdict in verdicts.filter(|verdict| **verdict != Verdict::OnlySimulated) {
         all += 1;
         met += u64::from(verdict.is_met());
         unchecked += u64::from(matches!(verdict, Verdict::NotChecked(_)));

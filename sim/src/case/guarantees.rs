@@ -5,22 +5,10 @@ use std::collections::BTreeSet;
 use checkers::evidence::Evidence;
 use checkers::wording::{self, counted};
 
-use super::report::Report;
+use super::report::{Report, only_simulated};
 use super::timing::BEYOND_TIMING;
 use super::verdict::Verdict;
-use crate::faults::Fault;
 use crate::faults::timeline::EventKind;
-
-/// The checkers that must watch the nodes' disks, clocks and memory at every moment, which only the simulator can.
-pub(crate) const ONLY_SIMULATED: [&str; 7] = [
-    "certificate progress",
-    "isolation",
-    "majority progress",
-    "one header",
-    "recovery",
-    "time",
-    "upkeep",
-];
 
 /// The guarantees of a run. Each is named after its checker.
 pub(crate) struct Guarantees<'a> {
@@ -48,7 +36,7 @@ impl<'a> Guarantees<'a> {
         if let Some(first) = violations.find(|violation| violation.checker == checker) {
             return Verdict::wrong(first.what.clone());
         }
-        if self.report.is_real() && ONLY_SIMULATED.contains(&checker) {
+        if self.report.is_real() && only_simulated::CHECKERS.contains(&checker) {
             return Verdict::NotChecked("only the simulator can observe it".into());
         }
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
@@ -73,8 +61,11 @@ impl<'a> Guarantees<'a> {
     }
 
     fn had_unsupported_line(&self) -> bool {
-        self.report.timeline.events.iter().any(|event| {
-            matches!(event.what, EventKind::Fault(Fault::Line(_, property, value)) if !property.is_supported(value))
+        self.report.timeline.events.iter().any(|event| match &event.what {
+            EventKind::Fault(fault) => fault
+                .line_value()
+                .is_some_and(|(property, value)| !property.is_supported(value)),
+            _ => false,
         })
     }
 

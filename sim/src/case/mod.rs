@@ -204,9 +204,8 @@ impl RunSpec {
 
     /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"` by default.
     pub(crate) fn is_wide_area(&self) -> bool {
-        self.steps.iter().any(
-            |(_, fault)| matches!(fault.effect(), Fault::Line(_, property, _) if property.is_wide_area()),
-        )
+        let mut lines = self.steps.iter().filter_map(|(_, fault)| fault.line_value());
+        lines.any(|(property, _)| property.is_wide_area())
     }
 
     /// Returns the nodes that join after the cluster was founded.

@@ -105,8 +105,8 @@ impl RunSpec {
 
     /// The number of steps that make a line worse than the cluster's own timing supports.
     pub(crate) fn lines_beyond_timing(&self) -> u64 {
-        let is_beyond = |(_, fault): &&(u64, Fault)| match (fault.effect(), &self.timing) {
-            (Fault::Line(_, property, value), Some(timing)) => !timing.supports(*property, *value),
+        let is_beyond = |(_, fault): &&(u64, Fault)| match (fault.line_value(), &self.timing) {
+            (Some((property, value)), Some(timing)) => !timing.supports(property, value),
             _ => false,
         };
         self.steps.iter().filter(is_beyond).count() as u64
@@ -115,7 +115,7 @@ impl RunSpec {
     fn describe_timing(&self) -> String {
         let Some(timing) = self.timing else {
             if self.is_wide_area() {
-                return "The timing is \"wan\", because a fault sets a round trip, packet loss or bandwidth. A failover then takes seconds; \
+                return "The timing is \"wan\", because a fault sets a round trip, delay, packet loss or bandwidth. A failover then takes seconds; \
                         `network = \"lan\"` keeps the short timeouts.".to_owned();
             }
             return "The timing is \"lan\", the default.".to_owned();

@@ -21,6 +21,8 @@ pub(crate) enum Verdict {
     Violated(Cause, String),
     /// It was not checked, for this reason. An expectation with this verdict fails its scenario.
     NotChecked(String),
+    /// Real processes lack the counter that an expectation is about. It is neither met nor failed.
+    OnlySimulated,
 }
 
 impl Verdict {
@@ -61,6 +63,7 @@ impl Verdict {
             Verdict::Met(_) => "met",
             Verdict::Violated(..) => "violated",
             Verdict::NotChecked(_) => "not checked",
+            Verdict::OnlySimulated => "only simulated",
         }
     }
 
@@ -70,6 +73,7 @@ impl Verdict {
             Verdict::Met(_) => '✓',
             Verdict::Violated(..) => '✗',
             Verdict::NotChecked(_) => '?',
+            Verdict::OnlySimulated => '-',
         }
     }
 
@@ -78,6 +82,7 @@ impl Verdict {
         match self {
             Verdict::Met(text) | Verdict::Violated(_, text) => text.clone(),
             Verdict::NotChecked(why) => format!("not checked: {why}"),
+            Verdict::OnlySimulated => self.status().to_owned(),
         }
     }
 

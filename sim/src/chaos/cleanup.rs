@@ -1,5 +1,6 @@
 //! Runs cleanup commands and removes directories on drop, in reverse order of registration.
 
+use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -16,7 +17,7 @@ enum Step {
 }
 
 impl Cleanup {
-    /// Registers a command to run on drop.
+    /// Registers a command to run on drop. Call this before creating the resource, because Ctrl-C can come at any moment.
     pub(super) fn run(&mut self, command: &[&str]) {
         self.steps
             .push(Step::Run(command.iter().map(|&word| word.to_owned()).collect()));
@@ -47,6 +48,8 @@ impl Drop for Cleanup {
                         .stdin(Stdio::null())
                         .stdout(Stdio::null())
                         .stderr(Stdio::null())
+                        // A second Ctrl-C must not reach it.
+                        .process_group(0)
                         .status();
                     drop(status);
                 }

@@ -1,6 +1,7 @@
 //! Clock faults: libfaketime offsets each node's wall clock by the value in a file, which can change at any moment.
 //! `CLOCK_MONOTONIC` is unaffected.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -28,7 +29,10 @@ impl Clocks {
             library: preload.trim().to_owned(),
             data: layout.data.clone(),
         };
-        clocks.self_test(&layout.gridseal)?;
+
+        for binary in BTreeSet::from_iter(layout.binaries.values()) {
+            clocks.self_test(binary)?;
+        }
         Ok(clocks)
     }
 

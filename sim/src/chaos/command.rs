@@ -5,11 +5,24 @@ use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
+use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 use tokio::process::Command;
 use tokio::time::timeout;
 
 /// A command that takes longer than this is considered hung.
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Waits for a child when it is dropped. A `mount` that Ctrl-C has cancelled could otherwise take effect after the cleanup.
+struct AwaitExit(Option<Pid>);
+
+impl Drop for AwaitExit {
+    fn drop(&mut self) {
+        if let Some(pid) = self.0 {
+            // An error means that it has already been reaped.
+            let _ = waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT);
+        }
+    }
+}
 
 /// Runs a command to completion and returns its standard output.
 ///
@@ -26,12 +39,24 @@ pub(super) async fn run<S: AsRef<OsStr>>(words: &[S]) -> io::Result<String> {
             .collect::<Vec<_>>()
             .join(" ")
     };
+
     let child = Command::new(program)
         .args(arguments)
         .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .process_group(0)
         .kill_on_drop(true)
-        .output();
-    let output = timeout(TIMEOUT, child)
+        .spawn()
+        .map_err(|e| {
+            io::Error::new(
+                e.kind(),
+                format!("can't start {}: {e}", program.as_ref().display()),
+            )
+        })?;
+    let _exit = AwaitExit(child.id().and_then(|id| Pid::from_raw(id.cast_signed())));
+
+    let output = timeout(TIMEOUT, child.wait_with_output())
         .await
         .map_err(|_| {
             io::Error::other(format!(
@@ -60,6 +85,6 @@ pub(super) fn require_root() -> io::Result<()> {
     }
     Err(io::Error::new(
         io::ErrorKind::PermissionDenied,
-        "root privileges are required",
+        "this process has no root privileges",
     ))
 }

@@ -21,14 +21,16 @@ const BALLAST: &str = "ballast";
 const PAGE_BYTES: u64 = 4 << 10;
 
 /// Checks that disk faults work on this machine, by mounting a small file system and shutting it down.
-pub(super) async fn check_support(layout: &Layout, cleanup: &mut Cleanup) -> io::Result<()> {
+pub(super) async fn check_support(layout: &Layout) -> io::Result<()> {
     require_root()?;
-    let (image, disk) = (layout.data.join("try.img"), layout.data.join("try"));
-    make(&image, &disk, 16 << 20, cleanup).await?;
+    // It is removed after a failure too, so that `--data` stays empty for the next attempt.
+    let folder = tempfile::tempdir_in(&layout.data)?;
+    let mut cleanup = Cleanup::default();
+
+    let disk = folder.path().join("disk");
+    make(&folder.path().join("image"), &disk, 16 << 20, &mut cleanup).await?;
     platform::shut_down_file_system(&disk)?;
-    unmount(&disk).await?;
-    fs::remove_dir(&disk)?;
-    fs::remove_file(&image)
+    unmount(&disk).await
 }
 
 /// Gives a node a new disk.
@@ -50,12 +52,12 @@ async fn make(image: &Path, disk: &Path, bytes: u64, cleanup: &mut Cleanup) -> i
         image.as_os_str(),
     ])
     .await?;
-    mount(image, disk).await?;
+
     // Cleanup runs in reverse, so the lazy unmount is the fallback: a file system that is still busy goes once its last user exits.
     let mount_point = disk.display().to_string();
     cleanup.run(&["umount", "--lazy", &mount_point]);
     cleanup.run(&["umount", &mount_point]);
-    Ok(())
+    mount(image, disk).await
 }
 
 async fn mount(image: &Path, disk: &Path) -> io::Result<()> {

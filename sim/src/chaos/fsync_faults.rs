@@ -2,12 +2,15 @@
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 use std::{fs, io};
 
 use rustix::process::{Pid, Signal, kill_process};
+use tokio::time::Instant;
 
-use super::command;
 use super::layout::Layout;
+
+const ATTACH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An strace process that is attached to a node. It detaches when it is dropped.
 #[derive(Debug)]
@@ -16,41 +19,43 @@ pub(super) struct Strace {
     trace_file: PathBuf,
 }
 
-/// Checks that strace can inject faults on this machine.
-pub(super) async fn check_support() -> io::Result<()> {
-    let inject = "inject=fsync:error=EIO:when=1";
-    command::run(&[
-        "strace",
-        "-f",
-        "-o",
-        "/dev/null",
-        "-e",
-        "trace=fsync",
-        "-e",
-        inject,
-        "true",
-    ])
-    .await
-    .map(drop)
+/// Checks that strace can attach to a process that isn't its child, which some systems allow only to root.
+pub(super) async fn check_support(layout: &Layout) -> io::Result<()> {
+    let idle = tokio::process::Command::new("cat")
+        .stdin(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()?;
+    let pid = idle
+        .id()
+        .and_then(|id| Pid::from_raw(id.cast_signed()))
+        .ok_or(io::ErrorKind::NotFound)?;
+
+    let mut strace = Strace::fail(layout, 0, pid).await?;
+    if strace.has_failed() {
+        return Err(io::Error::other("strace can't attach to another process"));
+    }
+    Ok(())
 }
 
 impl Strace {
     /// Makes the next sync of each of the node's threads fail.
-    pub(super) fn fail(layout: &Layout, id: u64, pid: Pid) -> io::Result<Self> {
-        Self::attach(layout, id, pid, "error=EIO:when=1")
+    pub(super) async fn fail(layout: &Layout, id: u64, pid: Pid) -> io::Result<Self> {
+        Self::attach(layout, id, pid, "error=EIO:when=1").await
     }
 
-    /// Delays each of the node's syncs by `ms`.
-    pub(super) fn slow(layout: &Layout, id: u64, pid: Pid, ms: u64) -> io::Result<Self> {
+    /// Delays one in `every` of the node's syncs by `ms`.
+    pub(super) async fn slow(layout: &Layout, id: u64, pid: Pid, ms: u64, every: u64) -> io::Result<Self> {
         Self::attach(
             layout,
             id,
             pid,
-            &format!("delay_exit={}", ms.saturating_mul(1_000)),
+            &format!("delay_exit={}:when=1+{every}", ms.saturating_mul(1_000)),
         )
+        .await
     }
 
-    fn attach(layout: &Layout, id: u64, pid: Pid, injection: &str) -> io::Result<Self> {
+    /// Returns once strace has attached or exited.
+    async fn attach(layout: &Layout, id: u64, pid: Pid, injection: &str) -> io::Result<Self> {
         let trace_file = layout.data.join(format!("node-{id}.strace"));
         let strace = Command::new("strace")
             .args([
@@ -66,8 +71,20 @@ impl Strace {
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            .spawn()?;
-        Ok(Strace { strace, trace_file })
+            .spawn()
+            .map_err(|e| io::Error::new(e.kind(), format!("can't start strace: {e}")))?;
+        let mut tracer = Strace { strace, trace_file };
+
+        let status_file = format!("/proc/{}/status", pid.as_raw_pid());
+        let attached = format!("TracerPid:\t{}\n", tracer.strace.id());
+        let deadline = Instant::now() + ATTACH_TIMEOUT;
+        while tracer.strace.try_wait()?.is_none() && !fs::read_to_string(&status_file)?.contains(&attached) {
+            if Instant::now() > deadline {
+                return Err(io::Error::other("strace did not attach in time"));
+            }
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+        Ok(tracer)
     }
 
     /// Whether strace exited with an error, for example because it may not attach to the node.

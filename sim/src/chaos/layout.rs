@@ -1,5 +1,6 @@
 //! The files and addresses of a run: data directory, cluster file, ports.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -8,62 +9,32 @@ use std::{fs, io};
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
 use local_cluster::{NodeAddresses, Proxy, cluster_file};
-use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
+use server::base::config::Cluster;
 use server::keys::identity::{Identity, node_dir};
 
 use super::cleanup::Cleanup;
 use super::command;
 use super::netns::Namespaces;
-use crate::support::cargo;
-use crate::support::rng::Rng;
 
 /// The API port and the peer port of a node that has its own network namespace.
 const NAMESPACE_PORTS: (u16, u16) = (3_000, 4_000);
 
-/// The directories and the binary.
+/// The directories and the binaries.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     /// The directory with the keys, ledgers and logs.
     pub(super) data: PathBuf,
-    /// The `gridseal` binary under test.
-    pub(super) gridseal: PathBuf,
-}
-
-/// Returns the path of the `gridseal` next to this executable. `cargo run -p sim` builds only the simulator, so under cargo this first
-/// builds `gridseal` in the same profile; otherwise a stale binary would be tested.
-fn default_binary() -> io::Result<PathBuf> {
-    let executable = std::env::current_exe()?;
-    if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))
-        && let Some(profile) = executable.parent()
-        // Cargo's variables also reach an installed copy that a build tool or a test starts.
-        && profile.join("deps").is_dir()
-        && let Some(target) = profile.parent()
-    {
-        let selection = ["--package", "gridseal", "--bin", "gridseal", "--release"];
-        let is_release = profile.ends_with("release");
-        cargo::build(&selection[..selection.len() - usize::from(!is_release)], target)?;
-    }
-    Ok(executable.with_file_name("gridseal"))
+    /// Each node's `gridseal`.
+    pub(super) binaries: BTreeMap<u64, PathBuf>,
 }
 
 impl Layout {
-    /// Finds the binary and creates the data directory.
+    /// Creates the data directory.
     pub(super) fn make(
         data: Option<&Path>,
-        gridseal: Option<&Path>,
+        binaries: BTreeMap<u64, PathBuf>,
         cleanup: &mut Cleanup,
     ) -> io::Result<Self> {
-        let gridseal = match gridseal {
-            Some(path) => path.to_owned(),
-            None => default_binary()?,
-        };
-        if !gridseal.is_file() {
-            let what = format!(
-                "no gridseal at {}: install or build it there, or pass --gridseal PATH",
-                gridseal.display()
-            );
-            return Err(io::Error::new(io::ErrorKind::NotFound, what));
-        }
         let data = match data {
             Some(data) => {
                 fs::create_dir_all(data)?;
@@ -84,14 +55,12 @@ impl Layout {
         };
         Ok(Layout {
             data: data.canonicalize()?,
-            gridseal: gridseal.canonicalize()?,
+            binaries,
         })
     }
 
-    /// Cancels the removal of the data directory, and returns its path.
-    pub(super) fn keep(&self, cleanup: &mut Cleanup) -> PathBuf {
-        cleanup.keep();
-        self.data.clone()
+    pub(super) fn ids(&self) -> Vec<u64> {
+        self.binaries.keys().copied().collect()
     }
 
     /// The cluster file that every node is started with.
@@ -109,17 +78,15 @@ impl Layout {
         node_dir(&self.data, id).join("disk")
     }
 
-    /// Chooses addresses, and starts proxies.
+    /// Chooses addresses, and starts the proxy in front of the `proxied` nodes.
     pub(super) async fn addresses(
         &self,
-        ids: &[u64],
-        seed: u64,
-        proxy: Option<&Proxy>,
+        proxy: &Proxy,
+        proxied: &[u64],
         namespaces: Option<&Namespaces>,
     ) -> io::Result<Vec<NodeAddresses>> {
-        let rng = &mut Rng::fork(seed, "places");
         let mut addresses = Vec::new();
-        for &id in ids {
+        for id in self.ids() {
             let (mut node, outside) = match namespaces {
                 Some(namespaces) => {
                     let at = |port| format!("{}:{port}", namespaces.ip(id));
@@ -130,12 +97,8 @@ impl Layout {
                 }
                 None => (NodeAddresses::free(id)?, Ipv4Addr::LOCALHOST.into()),
             };
-            // With both a proxy and namespaces, about half of the nodes are reached through the proxy and the others directly.
-            // The proxy's faults need at least one.
-            let is_needed = ids.last() == Some(&id) && proxied(&addresses).is_empty();
-            if let Some(proxy) = proxy
-                && (namespaces.is_none() || rng.below(2) == 0 || is_needed)
-            {
+
+            if proxied.contains(&id) {
                 node.peer = proxy.serve(id, outside, node.bind_peer.clone()).await?;
             }
             addresses.push(node);
@@ -143,14 +106,9 @@ impl Layout {
         Ok(addresses)
     }
 
-    /// Writes the cluster file with these addresses. The other settings come from `given`, or else from the seed.
-    pub(super) fn write_cluster(
-        &self,
-        given: Option<&Cluster>,
-        addresses: &[NodeAddresses],
-        seed: u64,
-    ) -> io::Result<()> {
-        let text = cluster_text(given, addresses, seed);
+    /// Writes the cluster file with these addresses.
+    pub(super) fn write_cluster(&self, settings: &Cluster, addresses: &[NodeAddresses]) -> io::Result<()> {
+        let text = cluster_text(settings, addresses);
         Cluster::parse("the cluster file of this run", &text).map_err(io::Error::other)?;
         fs::write(self.cluster_file(), text)
     }
@@ -158,7 +116,7 @@ impl Layout {
     /// Creates the cluster's keys and genesis with `gridseal keys init`.
     pub(super) async fn init_keys(&self) -> io::Result<()> {
         let words = [
-            self.gridseal.as_os_str(),
+            self.binaries[&1].as_os_str(),
             "keys".as_ref(),
             "init".as_ref(),
             "--cluster".as_ref(),
@@ -197,43 +155,18 @@ impl Layout {
     }
 }
 
-/// The nodes that their peers reach through the proxy.
-pub(super) fn proxied(addresses: &[NodeAddresses]) -> Vec<u64> {
-    let behind_proxy = addresses.iter().filter(|node| node.peer != node.bind_peer);
-    behind_proxy.map(|node| node.id).collect()
-}
+fn cluster_text(settings: &Cluster, addresses: &[NodeAddresses]) -> String {
+    let Cluster {
+        timing,
+        log,
+        limits,
+        seal,
+        archive,
+        ..
+    } = settings;
 
-fn cluster_text(given: Option<&Cluster>, addresses: &[NodeAddresses], seed: u64) -> String {
-    let rng = &mut Rng::fork(seed, "config");
-    let drawn = Log {
-        snapshot_after_entries: *rng.pick(&[100, 500, 10_000]),
-        keep_entries: *rng.pick(&[20, 200]),
-        segment_bytes: 1 << 20,
-        ..Log::default()
-    };
-    let (epoch_ms, timing, log, limits, seal, archive) = match given {
-        Some(given) => (
-            given.epoch_ms,
-            given.timing,
-            given.log,
-            given.limits,
-            given.seal,
-            given.archive,
-        ),
-        None => (
-            900_000,
-            Timing::default(),
-            drawn,
-            Limits::default(),
-            Sealing::default(),
-            Archiving {
-                after_epochs: *rng.pick(&[1, 4]),
-                ..Archiving::default()
-            },
-        ),
-    };
     // In development mode the gateways sign instead of the clients. Writing to a string can't fail.
-    let mut text = cluster_file(epoch_ms, true, addresses);
+    let mut text = cluster_file(settings.epoch_ms, true, addresses);
     let _ = writeln!(
         text,
         "\n[timing]\nheartbeat_ms = {}\nelection_min_ms = {}\nelection_max_ms = {}\nrequest_ms = {}",
@@ -282,16 +215,13 @@ mod tests {
             genesis: true,
         };
         let addresses = [node(1), node(2), node(3)];
-        let read =
-            |given| Cluster::parse("made", &cluster_text(given, &addresses, 7)).expect("the file is valid");
-        let drawn = read(None);
-        assert_eq!(drawn.nodes.len(), 3);
+        let shipped = Cluster::shipped();
+        let kept = Cluster::parse("made", &cluster_text(&shipped, &addresses)).expect("the file is valid");
+        assert_eq!(kept.nodes.len(), 3);
         assert_eq!(
-            (drawn.nodes[1].peer.as_str(), drawn.nodes[1].bind_peer.as_str()),
+            (kept.nodes[1].peer.as_str(), kept.nodes[1].bind_peer.as_str()),
             ("127.0.0.1:4002", "127.0.0.1:5002")
         );
-        let shipped = Cluster::shipped();
-        let kept = read(Some(&shipped));
         assert_eq!(
             (kept.timing, kept.log, kept.limits, kept.seal),
             (shipped.timing, shipped.log, shipped.limits, shipped.seal)

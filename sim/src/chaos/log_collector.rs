@@ -31,9 +31,9 @@ pub(super) struct LogCollector {
 }
 
 impl LogCollector {
-    pub(super) fn new(layout: &Layout, ids: &[u64]) -> Self {
+    pub(super) fn new(layout: &Layout) -> Self {
         LogCollector {
-            disks: ids.iter().map(|id| (*id, layout.disk(*id))).collect(),
+            disks: layout.ids().iter().map(|id| (*id, layout.disk(*id))).collect(),
         }
     }
 

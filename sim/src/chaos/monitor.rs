@@ -1,4 +1,4 @@
-//! Polls every node's status: leader, applied index and state digest.
+//! Examines every node's status: leader, applied index and state digest.
 //!
 //! Runs the checks that need no client: all nodes have the same state at the same log index, terms never decrease, and no
 //! node raises an alarm.
@@ -9,11 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::nodes::Nodes;
-use crate::env::clock::Time;
 use crate::workload::http::Http;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -96,78 +94,40 @@ impl Observations {
     }
 }
 
-/// Polls all nodes.
-pub(super) struct Monitor {
-    network: Arc<dyn raft::Network>,
-    time: Time,
-    nodes: u64,
-    observations: Arc<Mutex<Observations>>,
-}
-
-impl Monitor {
-    pub(super) fn new(network: Arc<dyn raft::Network>, time: Time, nodes: u64) -> Self {
-        Monitor {
-            network,
-            time,
-            nodes,
-            observations: Arc::default(),
-        }
-    }
-
-    pub(super) fn observations(&self) -> Arc<Mutex<Observations>> {
-        Arc::clone(&self.observations)
-    }
-
-    /// Waits until every node knows a leader.
-    ///
-    /// # Errors
-    /// A node exits, or `timeout` expires.
-    pub(super) async fn ready(&self, nodes: &mut Nodes, timeout: Duration) -> io::Result<()> {
-        let mut http = Http::unrecorded(Arc::clone(&self.network));
-        let deadline = tokio::time::Instant::now() + timeout;
-        for id in nodes.ids() {
-            loop {
-                if let Some(exit_status) = nodes.take_exit_status(id) {
-                    return Err(io::Error::other(format!(
-                        "n{id} exited ({exit_status}): {}",
-                        nodes.last_log_line(id)
-                    )));
-                }
-                let status = http.call(id, "cluster.status", None, &json!({}), TIMEOUT).await;
-                if status
-                    .as_ref()
-                    .is_ok_and(|response| response.status == 200 && response.body["leader"].is_u64())
-                {
-                    break;
-                }
-                if tokio::time::Instant::now() > deadline {
-                    let what = format!("n{id} is not ready after {} s: {status:?}", timeout.as_secs());
-                    return Err(io::Error::other(what));
-                }
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-        }
-        Ok(())
-    }
-
-    /// Polls until cancelled.
-    pub(super) async fn poll(&self) {
-        futures::future::join_all((1..=self.nodes).map(|node| self.poll_node(node))).await;
-    }
-
-    async fn poll_node(&self, node: u64) {
-        let mut http = Http::unrecorded(Arc::clone(&self.network));
+/// Waits until every node knows a leader.
+///
+/// # Errors
+/// A node exits, or `timeout` expires.
+pub(super) async fn await_leader(
+    network: &Arc<dyn raft::Network>,
+    nodes: &mut Nodes,
+    timeout: Duration,
+) -> io::Result<()> {
+    let mut http = Http::unrecorded(Arc::clone(network));
+    let deadline = tokio::time::Instant::now() + timeout;
+    for id in nodes.ids() {
         loop {
-            if let Ok(response) = http.call(node, "cluster.status", None, &json!({}), TIMEOUT).await
-                && response.status == 200
+            if let Some(exit_status) = nodes.take_exit_status(id) {
+                return Err(io::Error::other(format!(
+                    "n{id} exited ({exit_status}): {}",
+                    nodes.last_log_line(id)
+                )));
+            }
+            let status = http.call(id, "cluster.status", None, &json!({}), TIMEOUT).await;
+            if status
+                .as_ref()
+                .is_ok_and(|response| response.status == 200 && response.body["leader"].is_u64())
             {
-                self.observations
-                    .lock()
-                    .record(self.time.now_ms(), node, &response.body);
+                break;
+            }
+            if tokio::time::Instant::now() > deadline {
+                let what = format!("n{id} is not ready after {} s: {status:?}", timeout.as_secs());
+                return Err(io::Error::other(what));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -30,8 +30,8 @@ impl Namespaces {
             cuts: Arc::default(),
         };
         let (bridge, table) = (namespaces.bridge(), namespaces.table());
-        run(&["ip", "link", "add", &bridge, "type", "bridge"]).await?;
         cleanup.run(&["ip", "link", "del", &bridge]);
+        run(&["ip", "link", "add", &bridge, "type", "bridge"]).await?;
         run(&[
             "ip",
             "addr",
@@ -42,8 +42,9 @@ impl Namespaces {
         ])
         .await?;
         run(&["ip", "link", "set", &bridge, "up"]).await?;
-        run(&["nft", "add", "table", "bridge", &table]).await?;
+
         cleanup.run(&["nft", "delete", "table", "bridge", &table]);
+        run(&["nft", "add", "table", "bridge", &table]).await?;
         for rule in [
             format!("add set bridge {table} cuts {{ type ifname . ifname ; }}"),
             format!("add chain bridge {table} forward {{ type filter hook forward priority 0 ; }}"),
@@ -51,16 +52,17 @@ impl Namespaces {
         ] {
             run(&["nft", &rule]).await?;
         }
+
         for &id in ids {
             let (name, port) = (namespaces.name(id), namespaces.port(id));
-            run(&["ip", "netns", "add", &name]).await?;
             cleanup.run(&["ip", "netns", "del", &name]);
+            run(&["ip", "netns", "add", &name]).await?;
+            // A deleted namespace takes a moment to release its end of the veth pair, so delete the pair explicitly.
+            cleanup.run(&["ip", "link", "del", &port]);
             run(&[
                 "ip", "link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &name,
             ])
             .await?;
-            // A deleted namespace takes a moment to release its end of the veth pair, so delete the pair explicitly.
-            cleanup.run(&["ip", "link", "del", &port]);
             run(&["ip", "link", "set", &port, "master", &bridge, "up"]).await?;
             run(&[
                 "ip",
@@ -83,6 +85,10 @@ impl Namespaces {
                 )
                 .await?;
         }
+
+        // A kernel may lack the module that draws random numbers.
+        namespaces.set_packet_loss(1, 1).await?;
+        namespaces.set_packet_loss(1, 0).await?;
         Ok(namespaces)
     }
 

@@ -24,28 +24,21 @@ pub(super) struct Nodes {
     layout: Layout,
     namespaces: Option<Namespaces>,
     clocks: Option<Clocks>,
-    ids: Vec<u64>,
     running: BTreeMap<u64, NodeProcess>,
 }
 
 impl Nodes {
-    pub(super) fn new(
-        layout: Layout,
-        namespaces: Option<Namespaces>,
-        clocks: Option<Clocks>,
-        ids: &[u64],
-    ) -> Self {
+    pub(super) fn new(layout: Layout, namespaces: Option<Namespaces>, clocks: Option<Clocks>) -> Self {
         Nodes {
             layout,
             namespaces,
             clocks,
-            ids: ids.to_vec(),
             running: BTreeMap::new(),
         }
     }
 
     pub(super) fn ids(&self) -> Vec<u64> {
-        self.ids.clone()
+        self.layout.ids()
     }
 
     /// Starts a node unless it is already running.
@@ -55,8 +48,14 @@ impl Nodes {
         }
         let layout = &self.layout;
         let file = layout.cluster_file();
-        let mut spec =
-            NodeSpec::new(&layout.gridseal, id, Some(&file), &layout.data, layout.log(id)).supervised();
+        let mut spec = NodeSpec::new(
+            &layout.binaries[&id],
+            id,
+            Some(&file),
+            &layout.data,
+            layout.log(id),
+        )
+        .supervised();
         if let Some(namespaces) = &self.namespaces {
             // nsenter execs the node, which keeps its process id. (`ip netns exec` would also copy all mounts, which keeps
             // the other nodes' disks busy.)
@@ -119,8 +118,8 @@ impl Nodes {
     /// Returns the panic messages in all nodes' logs.
     fn panics(&self) -> Vec<String> {
         let mut panics = Vec::new();
-        for id in &self.ids {
-            let text = read_log(&self.layout.log(*id));
+        for id in self.ids() {
+            let text = read_log(&self.layout.log(id));
             let lines: Vec<&str> = text.lines().collect();
             for (at, line) in lines
                 .iter()

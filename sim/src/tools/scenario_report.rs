@@ -10,21 +10,19 @@ use super::text_report;
 use crate::case::RunSpec;
 use crate::case::assessment::Assessment;
 use crate::case::run_report::RunReport;
-use crate::case::timing::ClusterFile;
 
-/// Prints text or one JSON object, and returns whether the scenario passed.
+/// Prints text or one JSON object, and returns whether the scenario passed. `notes` are about the run's options.
 pub(crate) fn print(
     file: &Path,
     case: &RunSpec,
     run: &RunReport,
-    cluster: Option<&ClusterFile>,
+    mut notes: Vec<String>,
     as_json: bool,
     detail: Detail,
 ) -> bool {
     let assessment = Assessment::new(case, run);
     let file = file.display().to_string();
     let title = &case.title;
-    let mut notes = Vec::from_iter(cluster.map(|cluster| cluster.note(false)));
     notes.extend(case.notes(&run.report));
     if as_json {
         outln!(

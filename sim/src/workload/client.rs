@@ -15,6 +15,7 @@ use crate::env::clock::Time;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
+use crate::workload::full_disks::may_lack_space;
 use crate::workload::http::{Http, NoResponse, Response};
 pub(super) use crate::workload::http::{outcome_of, rejection};
 use checkers::history::services::Services;
@@ -427,6 +428,7 @@ pub(crate) fn check_response(
     let allowed = match answer.status {
         200 => true,
         503 | 504 => !answer.body["error"]["code"].is_null(),
+        507 => answer.body["error"]["code"] == "low_resources" && may_lack_space(now_ms),
         // The request itself was malformed, so it tested nothing.
         422 if answer.body["error"]["code"] == "unknown_parameter" => false,
         400..500 => !answer.body["error"]["code"].is_null() && !answer.body["error"]["message"].is_null(),

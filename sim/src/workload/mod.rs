@@ -13,6 +13,7 @@ pub mod adversary;
 mod client;
 mod community;
 mod final_checks;
+mod full_disks;
 pub(crate) mod genesis;
 pub mod http;
 mod mix;

@@ -45,9 +45,11 @@ impl CommunityExpectation {
             }
             Claim::Translated(expect) => {
                 let mut verdict = expect.verdict(case, report);
-                let (Verdict::Met(text) | Verdict::Violated(_, text) | Verdict::NotChecked(text)) =
-                    &mut verdict;
-                *text += &format!(" (in virtual time: {expect})");
+                if let Verdict::Met(text) | Verdict::Violated(_, text) | Verdict::NotChecked(text) =
+                    &mut verdict
+                {
+                    *text += &format!(" (in virtual time: {expect})");
+                }
                 verdict
             }
         }

@@ -18,7 +18,7 @@ use self::limits::{check_at_most, check_writes_resume, unknown_counter};
 use super::RunSpec;
 use super::guarantees::Guarantees;
 use super::verdict::Verdict;
-use crate::case::report::Report;
+use crate::case::report::{Report, only_simulated};
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::EventKind;
 use crate::program::ProgramSpec;
@@ -288,6 +288,13 @@ impl Expect {
 
     /// Like [`Expect::judge`], with the evidence.
     pub(crate) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
+        if let Expect::AtLeast(_, counter) | Expect::AtMost(_, counter) = self
+            && report.is_real()
+            && only_simulated::is_counter(counter)
+        {
+            return Verdict::OnlySimulated;
+        }
+
         let guarantees = Guarantees::of(report);
         let verdict = self.evaluate(case, report, &guarantees);
         match guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {

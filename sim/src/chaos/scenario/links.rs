@@ -1,75 +1,211 @@
-//! The partitions that are in force between real processes.
+//! Injects the faults of the network between real processes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
 use local_cluster::Proxy;
 
-use crate::faults::Fault;
+use super::effect::Effect;
+use crate::chaos::netns::Namespaces;
+use crate::chaos::testbed::Testbed;
+use crate::faults::{Fault, LineProperty, LinkKind};
+use crate::support::rng::Rng;
+
+/// The mean delay of a simulated `slow-link` without `by`.
+const SLOW_LINK_MS: u64 = 175;
+/// A reset lets up to this many queued bytes pass, so that it can strike within a frame.
+const MAX_BYTES_BEFORE_RESET: usize = 300;
 
 /// The direction from one node to another.
 type Direction = (u64, u64);
 
 pub(super) struct Links {
     proxy: Proxy,
+    proxied: Vec<u64>,
+    namespaces: Option<Namespaces>,
     nodes: Vec<u64>,
-    /// Each partition with the directions that it blocks, oldest first.
+    rng: Rng,
+    /// Each partition or refusal with the directions that it blocks, oldest first. A refusal blocks none.
     cuts: Vec<(Fault, Vec<Direction>)>,
+    delays_ms: BTreeMap<Direction, u64>,
+    lines: BTreeMap<(u64, LineProperty), u64>,
 }
 
 impl Links {
-    pub(super) fn new(proxy: Proxy, nodes: Vec<u64>) -> Self {
+    pub(super) fn new(testbed: &Testbed, seed: u64) -> Self {
         Links {
-            proxy,
-            nodes,
+            proxy: testbed.proxy.clone(),
+            proxied: testbed.proxied.clone(),
+            namespaces: testbed.namespaces.clone(),
+            nodes: testbed.layout.ids(),
+            rng: Rng::fork(seed, "resets"),
             cuts: Vec::new(),
+            delays_ms: BTreeMap::new(),
+            lines: BTreeMap::new(),
         }
     }
 
-    /// Blocks the links of `shape` until `fault` ends. Returns whether there are any.
-    pub(super) fn cut(&mut self, fault: &Fault, shape: &Fault) -> bool {
-        let all = self
-            .nodes
+    pub(super) async fn apply(&mut self, step: &Fault) -> io::Result<Effect> {
+        match *step {
+            _ if self.bypasses_proxy(step) => {
+                return Ok(Effect::Missed("none of its links passes through the proxy"));
+            }
+            Fault::Heal => self.heal().await?,
+            Fault::Ends(ref cut) => return self.end(cut).await,
+            Fault::Reset(a, b) => self.reset(a, b),
+            Fault::Refuse(from, to) => {
+                self.proxy.refuse(from, to, true);
+                self.reset(from, to);
+                self.cuts.push((step.clone(), Vec::new()));
+            }
+            Fault::Link(from, to, kind) => {
+                let ms = match kind {
+                    LinkKind::Delayed(ms) => ms,
+                    LinkKind::Slow => SLOW_LINK_MS,
+                    _ => 0,
+                };
+                self.delays_ms.insert((from, to), ms);
+                self.update_delays();
+            }
+            Fault::Line(node, property, value) => self.set_line(node, property, value).await?,
+            _ if step.is_ending() => return Ok(Effect::Needless),
+            _ => return self.cut(step, step).await,
+        }
+        Ok(Effect::Struck)
+    }
+
+    fn bypasses_proxy(&self, step: &Fault) -> bool {
+        match step {
+            _ if step.is_ending() => false,
+            Fault::Refuse(_, to) => !self.proxied.contains(to),
+            Fault::Link(a, b, _) | Fault::Reset(a, b) => {
+                !self.proxied.contains(a) && !self.proxied.contains(b)
+            }
+            Fault::Line(_, LineProperty::RoundTrip | LineProperty::Bandwidth, _) => {
+                self.proxied.is_empty() || self.nodes.len() == 1
+            }
+            _ => false,
+        }
+    }
+
+    fn directions(&self) -> impl Iterator<Item = Direction> {
+        self.nodes
             .iter()
-            .flat_map(|from| self.nodes.iter().map(|to| (*from, *to)));
-        let blocked = Vec::from_iter(all.filter(|(from, to)| shape.blocks(&self.nodes, *from, *to)));
+            .flat_map(|from| self.nodes.iter().map(|to| (*from, *to)))
+    }
+
+    /// Blocks the links of `shape` until `fault` ends. A link may pass through the proxy or the bridge, so it is cut in both.
+    pub(super) async fn cut(&mut self, fault: &Fault, shape: &Fault) -> io::Result<Effect> {
+        let blocked = Vec::from_iter(
+            self.directions()
+                .filter(|(from, to)| shape.blocks(&self.nodes, *from, *to)),
+        );
         if blocked.is_empty() {
-            return false;
+            return Ok(Effect::Missed("it cuts no link in this cluster"));
+        }
+        if self.proxied.is_empty() && self.namespaces.is_none() {
+            return Ok(Effect::Missed("`--faults` names neither proxy nor netns"));
         }
 
         for &(from, to) in &blocked {
             self.proxy.cut(from, to);
             if *shape == Fault::Shatter {
-                self.reset(from, to);
+                self.proxy.reset(from, to, 0);
             }
         }
+        if let Some(namespaces) = &self.namespaces {
+            namespaces.cut(&blocked).await?;
+        }
+
         self.cuts.push((fault.clone(), blocked));
-        true
+        Ok(Effect::Struck)
     }
 
-    /// Ends the oldest such partition, and returns whether there was one.
-    pub(super) fn end(&mut self, fault: &Fault) -> bool {
+    /// Ends the oldest such partition or refusal.
+    async fn end(&mut self, fault: &Fault) -> io::Result<Effect> {
         let Some(position) = self.cuts.iter().position(|(cut, _)| cut == fault) else {
-            return false;
+            return Ok(Effect::Needless);
         };
         let (_, blocked) = self.cuts.remove(position);
-        for (from, to) in blocked {
+
+        if let Fault::Refuse(from, to) = *fault {
+            self.proxy.refuse(from, to, false);
+        }
+        for &(from, to) in &blocked {
             self.proxy.mend(from, to);
         }
-        true
+        if let Some(namespaces) = &self.namespaces {
+            namespaces.mend(&blocked).await?;
+        }
+        Ok(Effect::Struck)
     }
 
-    pub(super) fn heal(&mut self) {
-        for (from, to) in self.cuts.drain(..).flat_map(|(_, blocked)| blocked) {
-            self.proxy.mend(from, to);
+    async fn heal(&mut self) -> io::Result<()> {
+        for (fault, _) in self.cuts.clone() {
+            self.end(&fault).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn end_all(&mut self) -> io::Result<()> {
+        for (node, property) in self.lines.clone().into_keys() {
+            self.set_line(node, property, 0).await?;
+        }
+
+        self.delays_ms.clear();
+        self.update_delays();
+        self.heal().await
+    }
+
+    fn reset(&mut self, a: u64, b: u64) {
+        self.proxy.reset(a, b, self.rng.index(MAX_BYTES_BEFORE_RESET + 1));
+    }
+
+    async fn set_line(&mut self, node: u64, property: LineProperty, value: u64) -> io::Result<()> {
+        self.lines.insert((node, property), value);
+
+        match (property, &self.namespaces) {
+            (LineProperty::RoundTrip, _) => self.update_delays(),
+            (LineProperty::Bandwidth, _) => {
+                self.proxy
+                    .limit_uplink(node, &self.nodes, (value > 0).then_some(value / 8))
+            }
+            (LineProperty::PacketLoss, Some(namespaces)) => {
+                namespaces.set_packet_loss(node, value / 10_000).await?
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// As in the simulator, a direction takes its own delay plus half of the round trip of its worse end.
+    fn update_delays(&self) {
+        let round_trip_ms = |node| {
+            self.lines
+                .get(&(node, LineProperty::RoundTrip))
+                .copied()
+                .unwrap_or(0)
+        };
+        for (from, to) in self.directions() {
+            let own_ms = self.delays_ms.get(&(from, to)).copied().unwrap_or(0);
+            let line_ms = round_trip_ms(from).max(round_trip_ms(to)).div_ceil(2);
+            self.proxy.delay(from, to, own_ms + line_ms);
         }
     }
 
-    pub(super) fn reset(&self, a: u64, b: u64) {
-        self.proxy.reset(a, b, 0);
+    /// The pairs of nodes in which the first gets no response from the second.
+    pub(super) fn unanswered(&self) -> BTreeSet<Direction> {
+        let mut pairs = self.blocked();
+        for (fault, _) in &self.cuts {
+            if let Fault::Refuse(from, to) = *fault {
+                pairs.insert((from, to));
+            }
+        }
+        pairs
     }
 
     /// The pairs of nodes that get no response from each other, for which one blocked direction is enough.
-    pub(super) fn blocked(&self) -> BTreeSet<Direction> {
+    fn blocked(&self) -> BTreeSet<Direction> {
         let directions = self.cuts.iter().flat_map(|(_, blocked)| blocked);
         directions
             .flat_map(|&(from, to)| [(from, to), (to, from)])

@@ -2,22 +2,93 @@
 
 use std::collections::BTreeSet;
 
+use checkers::wording::list;
 use ledger::state::rules_version::NEWEST;
 
 use crate::case::{Expect, RunSpec};
-use crate::faults::Fault;
+use crate::faults::duration::duration;
+use crate::faults::{Fault, LineProperty, LinkKind, Loss};
+use crate::support::program;
 
-/// The faults for which [`is_supported`] holds, as an error lists them.
-pub(super) const FAULTS: &str = "partition, cut, one-way, ring, bridge, shatter, isolate-leader, heal, reset, kill, start, pause, restart and transfer";
+/// The faults that real processes support, as an error lists them.
+const FAULTS: &str = "partition, cut, one-way, ring, bridge, shatter, isolate-leader, reset, refuse, slow-link, round-trip, bandwidth, \
+    packet-loss, kill, pause, restart, power-cut, clock-jump, slow-disk, fail-sync, full-disk and transfer";
+
+/// Ten years. A real clock can't be set to every date.
+const MAX_JUMP_MS: u64 = 87_600 * 3_600_000;
+
+/// Says that real processes can't run `what`.
+pub(super) fn refusal(what: &str) -> String {
+    format!(
+        "only `{} scenario` can run {what}. Real processes support the faults {FAULTS}",
+        program::name()
+    )
+}
+
+/// Refuses a scenario unless real processes can inject all of it.
+pub(in crate::chaos) fn check(case: &RunSpec) -> Result<(), String> {
+    let unsupported = unsupported(case);
+    if !unsupported.is_empty() {
+        return Err(refusal(&list(unsupported)));
+    }
+    check_overlaps(&case.steps)
+}
+
+/// Whether this is a fault of a node's disk.
+pub(super) fn is_of_disk(fault: &Fault) -> bool {
+    matches!(
+        fault,
+        Fault::SlowDisk(_, true) | Fault::LateDisk(..) | Fault::FailSync(_) | Fault::FullDisk(_, true)
+    )
+}
+
+/// Whether two faults can't be in force together. strace needs a running process, and an exit must have one known cause.
+pub(super) fn conflict(a: &Fault, b: &Fault) -> bool {
+    let is_of_node = |fault: &Fault| {
+        is_of_disk(fault) || matches!(fault, Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_))
+    };
+    let have_same_end = a.undone_by().is_some() && a.undone_by() == b.undone_by();
+
+    (is_of_disk(a) || is_of_disk(b))
+        && is_of_node(a)
+        && is_of_node(b)
+        && a.nodes() == b.nodes()
+        && !have_same_end
+}
+
+/// Finds the conflicts that are certain. Those that depend on who leads, or on how long a restart takes, show during the run.
+fn check_overlaps(steps: &[(u64, Fault)]) -> Result<(), String> {
+    let mut in_force: Vec<(u64, &Fault)> = Vec::new();
+    for (at_ms, step) in steps {
+        in_force.retain(|(since_ms, fault)| match (fault, fault.undone_by()) {
+            (Fault::Pause(_, ms), _) => *at_ms <= since_ms.saturating_add(*ms),
+            (_, Some(end)) => end != *step,
+            (_, None) => since_ms == at_ms,
+        });
+
+        if let Some((since_ms, earlier)) = in_force.iter().find(|(_, earlier)| conflict(earlier, step)) {
+            return Err(format!(
+                "`{}` at {} overlaps `{}` from {} on node {}. On real processes, a fault of a disk can't overlap another fault of that node's \
+                 process or disk, so let one begin later than the other ends",
+                step.name(),
+                duration(*at_ms),
+                earlier.name(),
+                duration(*since_ms),
+                step.nodes()[0]
+            ));
+        }
+        in_force.push((*at_ms, step));
+    }
+    Ok(())
+}
 
 /// Names everything in the scenario that needs the simulator.
-pub(super) fn unsupported(case: &RunSpec) -> BTreeSet<String> {
+fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for (key, is_set) in [
         ("rough", case.rough),
         ("drawn", case.drawn),
         ("corrupt", !case.corrupt.is_empty()),
-        ("thorough", case.mix.thorough),
         ("generated_logs", case.mix.generated_logs),
         ("lying_disks", case.lying_disks),
         ("parties", case.parties),
@@ -38,55 +109,87 @@ pub(super) fn unsupported(case: &RunSpec) -> BTreeSet<String> {
         .filter(|service| !matches!(*service, "bills" | "events"));
     found.extend(services.map(|service| format!("the service `{service}`")));
 
-    let faults = Vec::from_iter(
-        case.steps
-            .iter()
-            .map(|(_, fault)| fault)
-            .filter(|fault| !is_supported(fault)),
-    );
-    // The step that `for` adds is not in the user's file.
-    let is_implied = |step: &Fault| {
-        step.is_ending()
-            && faults
-                .iter()
-                .any(|fault| !fault.is_ending() && fault.undone_by().as_ref() == Some(step))
-    };
-    let written = faults.iter().filter(|fault| !is_implied(fault));
-    found.extend(written.map(|fault| format!("the fault `{}`", fault.name())));
+    // An ending step does nothing without its fault.
+    let faults = case
+        .steps
+        .iter()
+        .map(|(_, fault)| fault.effect())
+        .filter(|fault| !fault.is_ending() || **fault == Fault::Smooth);
+    found.extend(faults.filter_map(unsupported_fault));
 
     for expect in &case.expect {
-        if matches!(
-            expect,
-            Expect::Refuses(..) | Expect::AtLeast(..) | Expect::AtMost(..)
-        ) || expect.broken() == Some("forgery")
-        {
+        if matches!(expect, Expect::Refuses(..)) || expect.broken() == Some("forgery") {
             found.insert(format!("the expectation `{expect}`"));
         }
     }
     found
 }
 
-fn is_supported(fault: &Fault) -> bool {
-    matches!(
-        fault.effect(),
+fn unsupported_fault(fault: &Fault) -> Option<String> {
+    match *fault {
+        Fault::Line(_, LineProperty::PacketLoss, per_million) if per_million % 10_000 != 0 => {
+            Some("a `packet-loss` that isn't a whole percentage".to_owned())
+        }
+        Fault::Crash {
+            silent: true, loss, ..
+        } if loss != Some(Loss::Everything) => {
+            Some("a `power-cut` that doesn't lose `everything`".to_owned())
+        }
+        Fault::Clock(_, ms) if ms.unsigned_abs() > MAX_JUMP_MS => {
+            Some("a `clock-jump` by over ten years".to_owned())
+        }
         Fault::Partition(_)
-            | Fault::Cut(..)
-            | Fault::OneWay(..)
-            | Fault::Ring
-            | Fault::Bridge(_)
-            | Fault::Shatter
-            | Fault::IsolateLeader
-            | Fault::Ends(_)
-            | Fault::Heal
-            | Fault::Reset(..)
-            | Fault::Crash {
-                silent: false,
-                loss: None,
-                ..
+        | Fault::Cut(..)
+        | Fault::OneWay(..)
+        | Fault::Ring
+        | Fault::Bridge(_)
+        | Fault::Shatter
+        | Fault::IsolateLeader
+        | Fault::Reset(..)
+        | Fault::Refuse(..)
+        | Fault::Link(.., LinkKind::Slow | LinkKind::Delayed(_))
+        | Fault::Line(_, LineProperty::RoundTrip | LineProperty::PacketLoss | LineProperty::Bandwidth, _)
+        | Fault::Crash { loss: None, .. }
+        | Fault::Crash { silent: true, .. }
+        | Fault::Pause(..)
+        | Fault::Restart(_)
+        | Fault::Clock(..)
+        | Fault::Transfer(_) => None,
+        _ if is_of_disk(fault) => None,
+        _ => Some(format!("the fault `{}`", fault.name())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_fault_may_overlap_only_its_own_kind_on_its_node() {
+        let of_disk = ["slow-disk", "full-disk", "fail-sync"];
+        let lasting = ["slow-disk", "full-disk", "kill", "power-cut", "pause"];
+        for first in lasting {
+            for second in lasting.into_iter().chain(["fail-sync", "restart"]) {
+                let lasts = if lasting.contains(&second) {
+                    ", for = '1s'"
+                } else {
+                    ""
+                };
+                let is_refused = |at: &str, node: u64| {
+                    let text = format!(
+                        "title = 't'\nrules = {NEWEST}\nfault = [{{ at = '1s', do = '{first}', node = 1, for = '2s' }}, \
+                         {{ at = '{at}', do = '{second}', node = {node}{lasts} }}]"
+                    );
+                    check(&RunSpec::parse("s.toml", &text).unwrap()).is_err()
+                };
+
+                let conflicts = first != second && (of_disk.contains(&first) || of_disk.contains(&second));
+                assert_eq!(is_refused("2s", 1), conflicts, "{first}, {second}");
+                assert!(
+                    !is_refused("2s", 2) && !is_refused("3001ms", 1),
+                    "{first}, {second}"
+                );
             }
-            | Fault::Start(_)
-            | Fault::Pause(..)
-            | Fault::Restart(_)
-            | Fault::Transfer(_)
-    )
+        }
+    }
 }

@@ -91,7 +91,7 @@ fn verdict_item(what: &str, verdict: &Verdict) -> String {
     let class = match verdict {
         Verdict::Met(_) => "good",
         Verdict::Violated(..) => "bad",
-        Verdict::NotChecked(_) => "unchecked",
+        Verdict::NotChecked(_) | Verdict::OnlySimulated => "unchecked",
     };
     let (what, detail) = (escaped(what), escaped(&verdict.detail()));
     format!("<li class=\"{class}\"><b>{what}</b>: {detail}</li>")

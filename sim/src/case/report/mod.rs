@@ -1,5 +1,7 @@
 //! The result of a run, which the commands assess and present.
 
+pub(crate) mod only_simulated;
+
 use std::collections::BTreeMap;
 
 use checkers::Violation;

@@ -1,0 +1,57 @@
+//! The counters of a random run's faults, under their released names.
+
+use crate::case::report::Report;
+use crate::faults::timeline::EventKind;
+use crate::faults::{Fault, LineProperty};
+
+/// Counts the faults that struck or found no target, and adds the states that were reached.
+pub(super) fn add_to(report: &mut Report) {
+    let struck = report.timeline.spans().into_iter().flat_map(|span| span.faults);
+    let mut names = Vec::from_iter(struck.filter_map(|fault| of_link(&fault).or(of_node(&fault))));
+
+    // A `fail-sync` that was injected but found no sync has a counter of its own.
+    let was_injected = |due_ms: u64, fault: &Fault| {
+        let injection = EventKind::Fault(fault.clone());
+        report
+            .timeline
+            .events
+            .iter()
+            .any(|event| event.at_ms == due_ms && event.what == injection)
+    };
+    for (due_ms, fault, _) in report.timeline.missed() {
+        if of_link(fault).is_some() {
+            names.push("faults that found no link");
+        } else if !was_injected(due_ms, fault) {
+            names.push("faults that found their node down");
+        }
+    }
+
+    for name in names {
+        report.count(name, 1);
+    }
+    report.counts.extend(&report.reached);
+}
+
+fn of_link(fault: &Fault) -> Option<&'static str> {
+    match fault.effect() {
+        Fault::Link(..) => Some("delayed links"),
+        Fault::Line(_, LineProperty::Bandwidth, _) => Some("slow links"),
+        Fault::Line(_, LineProperty::PacketLoss, _) => Some("lossy links"),
+        Fault::Refuse(..) => Some("refusals"),
+        Fault::Reset(..) => Some("resets"),
+        other => other.cuts().then_some("cuts"),
+    }
+}
+
+/// Failing syncs are counted where their outcome is seen.
+fn of_node(fault: &Fault) -> Option<&'static str> {
+    match fault.effect() {
+        Fault::Crash { loss: None, .. } => Some("kills"),
+        Fault::Crash { .. } => Some("power cuts"),
+        Fault::Pause(..) => Some("stops"),
+        Fault::LateDisk(..) => Some("slow disks"),
+        Fault::FullDisk(..) => Some("full disks"),
+        Fault::Clock(..) => Some("clocks that jumped"),
+        _ => None,
+    }
+}
