@@ -29,7 +29,9 @@ pub(super) struct Observations {
     leader: Option<(u64, Option<u64>)>,
     /// Each node's newest term.
     terms: BTreeMap<u64, u64>,
-    /// The number of terms in which a leader was seen.
+    /// The last leader that each node reported, after its term.
+    followed: BTreeMap<u64, (u64, u64)>,
+    /// The number of leaders that were seen.
     pub(super) leaders: u64,
     /// The number of status responses.
     pub(super) polls: u64,
@@ -76,20 +78,23 @@ impl Observations {
         if self.terms.insert(node, term).is_some_and(|before| before > term) {
             violate("monotonic", format!("n{node} went back to term {term}"));
         }
+
+        // In openraft a vote is for a term and a node, so a leader can give way within its term, but only to a higher node id.
         let leader = status["leader"].as_u64();
-        match self.leader {
-            Some((newest, known)) if newest > term || (newest == term && known.is_some()) => {
-                if newest == term && leader.is_some() && leader != known {
-                    violate(
-                        "election safety",
-                        format!("term {term} has two leaders: {known:?}, and n{node} reports {leader:?}"),
-                    );
-                }
-            }
-            _ => {
-                self.leaders += u64::from(leader.is_some());
-                self.leader = Some((term, leader));
-            }
+        if let Some(leader) = leader
+            && let Some((last_term, last)) = self.followed.insert(node, (term, leader))
+            && last_term == term
+            && last > leader
+        {
+            violate(
+                "election safety",
+                format!("in term {term}, n{node} went back from the leader n{last} to n{leader}"),
+            );
+        }
+
+        if Some((term, leader)) > self.leader {
+            self.leaders += u64::from(leader.is_some());
+            self.leader = Some((term, leader));
         }
     }
 }
@@ -166,13 +171,24 @@ mod tests {
     }
 
     #[test]
+    fn a_higher_node_may_take_a_term_over_before_the_first_leader_knows() {
+        let mut observations = Observations::default();
+        for (node, leader) in [(2, 2), (4, 4), (2, 2), (2, 4)] {
+            observations.record(0, node, &status(2, leader, 5, "a"));
+        }
+
+        assert!(observations.violations.is_empty());
+        assert_eq!((observations.leader(), observations.leaders), (Some(4), 2));
+    }
+
+    #[test]
     fn each_violation_names_its_checker() {
         assert_eq!(
             fired_checkers(&[(1, status(1, 1, 5, "a")), (2, status(1, 1, 5, "b"))]),
             ["agreement"]
         );
         assert_eq!(
-            fired_checkers(&[(1, status(1, 1, 5, "a")), (2, status(1, 2, 5, "a"))]),
+            fired_checkers(&[(3, status(1, 2, 5, "a")), (3, status(1, 1, 5, "a"))]),
             ["election safety"]
         );
         assert_eq!(
