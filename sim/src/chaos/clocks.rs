@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
 
+use rustix::process::Pid;
 use server::keys::identity;
 
 use super::command;
@@ -87,10 +88,22 @@ impl Clocks {
             ("FAKETIME_NO_CACHE", "1".as_ref()),
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1".as_ref()),
             ("NO_FAKE_STAT", "1".as_ref()),
-            // A killed process would leak the shared memory.
+            // A killed process would leak the shared memory. For versions that ignore this, see [`SharedMemory`].
             ("FAKETIME_DISABLE_SHM", "1".as_ref()),
         ];
         variables.map(|(name, value)| (name.into(), value.into())).into()
+    }
+}
+
+/// Removes the files that libfaketime leaves behind when this process is killed.
+#[derive(Debug)]
+pub(super) struct SharedMemory(pub(super) Pid);
+
+impl Drop for SharedMemory {
+    fn drop(&mut self) {
+        for name in ["faketime_shm", "sem.faketime_sem"] {
+            let _ = fs::remove_file(format!("/dev/shm/{name}_{}", self.0.as_raw_pid()));
+        }
     }
 }
 

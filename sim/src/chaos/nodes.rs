@@ -11,7 +11,7 @@ use checkers::Violation;
 use local_cluster::{NodeProcess, NodeSpec, last_log_line, read_log};
 use rustix::process::{Pid, Signal};
 
-use super::clocks::Clocks;
+use super::clocks::{Clocks, SharedMemory};
 use super::layout::Layout;
 use super::netns::Namespaces;
 
@@ -25,6 +25,8 @@ pub(super) struct Nodes {
     namespaces: Option<Namespaces>,
     clocks: Option<Clocks>,
     running: BTreeMap<u64, NodeProcess>,
+    /// That of each node's last process. It is dropped after the processes.
+    shared_memory: BTreeMap<u64, SharedMemory>,
 }
 
 impl Nodes {
@@ -34,6 +36,7 @@ impl Nodes {
             namespaces,
             clocks,
             running: BTreeMap::new(),
+            shared_memory: BTreeMap::new(),
         }
     }
 
@@ -46,6 +49,7 @@ impl Nodes {
         if self.pid(id).is_some() {
             return Ok(());
         }
+
         let layout = &self.layout;
         let file = layout.cluster_file();
         let mut spec = NodeSpec::new(
@@ -63,12 +67,18 @@ impl Nodes {
             spec.arguments
                 .splice(..0, [namespaces.nsenter_option(id).into(), program.into()]);
         }
+
         let env = self
             .clocks
             .as_ref()
             .map(|clocks| clocks.node_env(id))
             .transpose()?;
-        self.running.insert(id, spec.spawn(&env.unwrap_or_default())?);
+        let process = spec.spawn(&env.unwrap_or_default())?;
+
+        if self.clocks.is_some() {
+            self.shared_memory.insert(id, SharedMemory(process.pid()));
+        }
+        self.running.insert(id, process);
         Ok(())
     }
 

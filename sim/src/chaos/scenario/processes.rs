@@ -253,7 +253,10 @@ impl Processes {
                 format!("n{node} exited unexpectedly ({status}): {last_line}"),
             );
         }
-        timeline::note_of(node, EventKind::Stopped(last_line));
+        timeline::note_of(
+            node,
+            EventKind::Stopped(format!("{status}; its last log line is: {last_line}")),
+        );
     }
 
     fn report_survivor(&mut self, node: u64) {

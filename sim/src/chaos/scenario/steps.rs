@@ -193,7 +193,8 @@ impl Steps {
         }
 
         self.note(EventKind::Quiet);
-        self.log.record("all faults end, and the final checks begin");
+        self.log
+            .record("all faults end, and the final checks begin, which can take a minute");
         for jump in jumps {
             self.apply(&jump).await?;
         }
