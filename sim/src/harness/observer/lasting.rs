@@ -126,9 +126,14 @@ impl Observer {
         let hosts = Vec::from_iter(world.nodes().iter().filter(|host| voters.contains(&host.id())));
         let condition = |host: &&Host| {
             let responds = host.is_awake(world.now_ms()) && view.gateway(host.id()).is_some();
+            // A healthy node accepts connections.
+            let refuses_a_peer = hosts
+                .iter()
+                .any(|peer| world.net().is_refused(peer.ip(), host.ip()));
+
             let condition = if !responds || host.is_newer() || !world.net().is_diallable(host.ip()) {
                 Condition::Unreachable
-            } else if doubtful.contains(&host.id()) || !has_sound_disk(host) {
+            } else if doubtful.contains(&host.id()) || !has_sound_disk(host) || refuses_a_peer {
                 Condition::Doubtful
             } else if host.disk().is_hung() {
                 Condition::Hung
