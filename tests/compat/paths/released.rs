@@ -654,7 +654,7 @@ implements!(ActiveFaults: Clone, Debug, Send, Sync);
 builds!(FaultCommand: node: NodeId, harm: FaultKind, other: Option<NodeId>);
 implements!(FaultCommand: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 implements!(FaultKind: Clone, Copy, Debug, DeserializeOwned, Eq, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
-variants!(FaultKind: Cut {} Deaf {} Mute {} Slow {} Wrong {} Stop {} Kill {} Mend {} Delay {} Lose {});
+variants!(FaultKind: Cut {} Deaf {} Mute {} Slow {} Wrong {} Stop {} Kill {} Mend {} Delay {} Lose {} Heal {});
 builds!(FaultState: nodes: BTreeMap<NodeId, BTreeSet<FaultKind>>, links: BTreeSet<(NodeId, NodeId)>);
 calls!(FaultState: has(&FaultState, NodeId, FaultKind) -> bool);
 implements!(FaultState: Clone, Debug, Default, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
@@ -843,7 +843,7 @@ awaits!(Client: token(&Client, Duration) -> Result<String, gridseal_client::Erro
     send(&Client, usize, &ApiRequest) -> Result<Result<RawResponse, String>, gridseal_client::Error>, leader(&Client) -> Option<usize>);
 calls!(Client: with_key(Client, SigningKey, Option<&Genesis>) -> Client, signer(&Client) -> Option<PublicKey>, new(Vec<String>, Duration) -> Client,
     with_progress(Client, fn(&str) -> ()) -> Client, with_token(Client, String) -> Client, with_response_limit(Client, usize) -> Client, len(&Client) -> usize,
-    is_empty(&Client) -> bool, address(&Client, usize) -> &str);
+    is_empty(&Client) -> bool, address(&Client, usize) -> &str, with_bill_timeout(Client, Duration) -> Client);
 implements!(Client: Debug, Send, Sync);
 implements!(gridseal_client::Error: Clone, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
 variants!(gridseal_client::Error: Refused {0: String} Impossible {0: String} NoAnswer {0: String});
