@@ -26,7 +26,9 @@ impl EventLog {
     }
 
     pub(super) fn record(&self, what: impl Into<String>) {
-        let (at_ms, what) = (self.time.now_ms(), what.into());
+        let at_ms = self.time.now_ms();
+        let what = what.into();
+
         if self.print {
             outln!("{:>8.3} s  {what}", at_ms as f64 / 1_000.0);
         }

@@ -108,11 +108,13 @@ impl Options {
 
     /// Reads the cluster file if the run uses all of its settings.
     pub(super) fn whole_cluster(&self) -> io::Result<Option<Cluster>> {
-        let file = self
-            .cluster
+        if self.file.is_some() && !self.all_settings {
+            return Ok(None);
+        }
+
+        self.cluster
             .as_deref()
-            .filter(|_| self.file.is_none() || self.all_settings);
-        file.map(Cluster::read)
+            .map(Cluster::read)
             .transpose()
             .map_err(|error| invalid(error.to_string()))
     }

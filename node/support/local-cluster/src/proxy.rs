@@ -245,7 +245,7 @@ async fn pump(
             }
             () = sleep_until(due.unwrap_or_else(Instant::now)), if open && due.is_some() => {
                 let Some((_, bytes)) = queue.front_mut() else { continue };
-                if let (Some(throttle), None) = (&now.throttle, turn) {
+                if let Some(throttle) = &now.throttle && turn.is_none() {
                     turn = Some(throttle.reserve(Instant::now(), bytes.len()));
                     continue;
                 }

@@ -130,7 +130,9 @@ fn scenario_text(case: &RunSpec, faults: &[TimedFault], command: &str) -> String
 
     for timed in faults {
         text += &format!("\n[[fault]]\n{}", timed.fault.to_step(timed.at_ms));
-        if let (Some(until_ms), Some(_)) = (timed.until_ms, timed.fault.undone_by()) {
+        if let Some(until_ms) = timed.until_ms
+            && timed.fault.undone_by().is_some()
+        {
             text += &format!("for = \"{}\"\n", duration(until_ms - timed.at_ms));
         }
     }

@@ -133,8 +133,9 @@ impl Processes {
     async fn begin_disk_fault(&mut self, fault: &Fault, now_ms: u64) -> io::Result<Effect> {
         let node = fault.nodes()[0];
         let is_busy = self.is_stalled(node) || self.restarting.contains_key(&node);
-        let Some(pid) = self.nodes.pid(node).filter(|_| !is_busy) else {
-            return Ok(Effect::Missed("the node was down or paused"));
+        let pid = match self.nodes.pid(node) {
+            Some(pid) if !is_busy => pid,
+            _ => return Ok(Effect::Missed("the node was down or paused")),
         };
 
         self.disk_faults.begin(fault, node, pid, now_ms).await?;
