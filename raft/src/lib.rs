@@ -26,6 +26,7 @@
 //! [`Config`] for the settings, `wal` for the disk format, `transport` for the wire format, [`PeerTls`] for encryption, `replica` for how the components
 //! are connected.
 
+mod address_race;
 mod applier;
 mod attachments;
 mod checkpoint;

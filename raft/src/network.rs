@@ -8,7 +8,7 @@ use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::resolver;
+use crate::{address_race, resolver};
 
 /// A connection: an ordered, bidirectional byte stream.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
@@ -57,14 +57,15 @@ fn prepare(stream: &TcpStream) -> io::Result<()> {
     Ok(())
 }
 
-/// TCP, with `TCP_NODELAY`, keepalives and cached name lookups.
+/// TCP, with `TCP_NODELAY`, keepalives and cached name lookups. A name's addresses race each other.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TcpNetwork;
 
 impl Network for TcpNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
-            let stream = TcpStream::connect(&resolver::SYSTEM.resolve(addr).await?[..]).await?;
+            let addresses = resolver::SYSTEM.resolve(addr).await?;
+            let stream = address_race::connect(&addresses, TcpStream::connect).await?;
             prepare(&stream)?;
             Ok(Box::new(stream) as BoxStream)
         })
