@@ -42,6 +42,18 @@ impl Resolver {
         if let Ok(addr) = name.parse() {
             return Ok(vec![addr]);
         }
+
+        // This domain is reserved for names that never resolve, so no name server needs to hear of them.
+        if name
+            .rsplit_once(':')
+            .is_some_and(|(host, _)| host.ends_with(".invalid"))
+        {
+            return Err(io::Error::new(
+                io::ErrorKind::HostUnreachable,
+                "it has no address",
+            ));
+        }
+
         let mut cached = self.refresh(name);
         loop {
             if let Some(result) = cached.borrow_and_update().clone() {
@@ -82,6 +94,16 @@ mod tests {
     use tokio::time::{sleep, timeout};
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_name_in_the_reserved_domain_is_not_looked_up() {
+        let resolver = Resolver::new(|name| panic!("{name} was looked up"));
+        let error = resolver
+            .resolve("home.invalid:4000")
+            .await
+            .expect_err("no address");
+        assert_eq!(error.kind(), io::ErrorKind::HostUnreachable);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_lookup_serves_later_dials_and_a_failed_one_keeps_the_address() {

@@ -33,6 +33,12 @@ impl Replica {
         self.survey().live_leader().map(|leader| leader.node)
     }
 
+    /// Whether this node can't dial the peer, but is linked to it by the connections that the peer opens.
+    #[doc(hidden)]
+    pub fn only_dials_out(&self, peer: u64) -> bool {
+        self.0.context.call_backs.only_dials_out(peer)
+    }
+
     /// Asks all members for the leader, and tests the link to it. `None` if none that responds knows of a working leader other than
     /// this node.
     pub fn leader_link(&self) -> BoxFuture<'_, Option<LeaderLink>> {

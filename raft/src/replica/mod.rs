@@ -69,8 +69,9 @@ use crate::state_machine::{Capture, StateMachine};
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, AppendFailures, CallClient, ClientFactory, Context, Installer, LastHeard, Pacing,
-    PreVoteConnections, Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage, Vacancy,
+    self, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastHeard, LateDials,
+    Pacing, PreVoteConnections, Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage,
+    Vacancy,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -246,6 +247,8 @@ impl Replica {
                 vacancy: Vacancy::default(),
                 append_failures: AppendFailures::default(),
                 registered: RegisteredAddresses::default(),
+                late_dials: LateDials::default(),
+                call_backs: CallBacks::default(),
                 rejections: Rejections::default(),
                 stage: if quarantined {
                     Stage::Isolated
@@ -309,7 +312,8 @@ impl Replica {
                 service,
                 guard: PortGuard::default(),
             };
-            seeds.spawn(transport::serve(listener, Arc::new(server)));
+            let server = Arc::new(server);
+            seeds.spawn(transport::serve(listener, Arc::clone(&server)));
             let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
             let barrier = Barrier::start(&seeds, raft.clone(), check_quorum.clone(), config.timing.read);
             let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
@@ -337,6 +341,7 @@ impl Replica {
             );
             seeds.spawn(leader_log::run(Arc::clone(&context), status_rx.clone()));
             seeds.spawn(transport::greet_members(Arc::clone(&context), status_rx.clone()));
+            seeds.spawn(transport::keep_standing_connections(server, status_rx.clone()));
             if let Some(tls) = tls {
                 seeds.spawn(transport::follow_members(tls.clone(), status_rx.clone()));
                 seeds.spawn(transport::look_up_keys(

@@ -599,10 +599,11 @@ async fn deadlines_derived_from_the_heartbeat_suit_a_round_trip_of_300_ms() {
 
 #[tokio::test(start_paused = true)]
 async fn a_large_call_reaches_a_peer_that_accepts_no_new_connections() {
-    let network = MemoryNetwork::default();
+    let links = Links::without_call_backs();
     let mut replicas = Vec::new();
     for id in 1..=2 {
-        let replica = start(id, &MemoryDisk::default(), &network, &Journal::default()).await;
+        let network = Arc::new(links.of(&format!("node{id}")));
+        let replica = start_with(config(id), &MemoryDisk::default(), network, &Journal::default()).await;
         replicas.push(replica.expect("an empty disk"));
     }
     replicas[0].initialize(members(1..=2)).await.expect("a member");
@@ -615,7 +616,7 @@ async fn a_large_call_reaches_a_peer_that_accepts_no_new_connections() {
     };
     call(1).await;
     for pause in [0, 60, 0] {
-        network.refusing("node2", call(100_000)).await;
+        links.network.refusing("node2", call(100_000)).await;
         sleep(Duration::from_secs(pause)).await;
     }
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::handover::group;
 use super::log_lines::Lines;
 use super::replica_faults::{config, members, start_with, write};
-use super::{Journal, Links, MemoryDisk};
+use super::{Firewall, Journal, Links, MemoryDisk};
 use crate::{Candidacy, ChangeError, FailingVoters, Replica, Role};
 
 fn isolate(links: &Links, node: u64, size: u64) {
@@ -141,10 +141,13 @@ async fn broken_connections_count_like_timeouts() {
     assert_eq!(failing.losing_entries, [2, 3].into());
 }
 
-/// Breaks the connections for node 1's entries, and refuses new ones. Those of its heartbeats go on working.
+/// Breaks the connections for node 1's entries, and refuses new ones in both directions. Those of its heartbeats go on working.
 async fn stall_without_dials(links: &Links, leader: &Replica) {
     sleep(Duration::from_secs(1)).await;
-    links.refuse_dials_from(&["node1"]);
+    for follower in [2, 3] {
+        links.block_dials(1, follower, Firewall::Refuses);
+        links.block_dials(follower, 1, Firewall::Refuses);
+    }
     links.reset_large_chunks_from("node1");
     assert!(leader.propose(vec![Bytes::from(vec![7; 4_000])]).await.is_err());
 
@@ -162,7 +165,7 @@ async fn a_leader_that_can_dial_nobody_is_replaced_once_it_interrupts_its_heartb
 
     replicas[0].interrupt_heartbeats(true);
     sleep(Duration::from_secs(3)).await;
-    assert!(matches!(replicas[0].live_leader(), Some(2 | 3)));
+    assert!(matches!(replicas[1].live_leader(), Some(2 | 3)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -171,7 +174,7 @@ async fn a_leader_does_not_give_way_to_voters_that_have_just_returned() {
     let replicas = group(&links, 3).await;
     stall_without_dials(&links, &replicas[0]).await;
 
-    links.refuse_dials_from(&[]);
+    links.allow_all_dials();
     let result = replicas[0].give_way().await;
     assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
 }

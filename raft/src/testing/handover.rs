@@ -63,7 +63,7 @@ async fn a_node_with_a_hung_disk_is_no_successor_and_its_vote_does_not_count() {
 
 #[tokio::test(start_paused = true)]
 async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails() {
-    let links = Links::default();
+    let links = Links::without_call_backs();
     let replicas = group(&links, 3).await;
     replicas[2].shutdown().await.expect("a healthy disk");
     let undiallable = async {
@@ -108,7 +108,7 @@ async fn a_neighbour_is_a_step_towards_a_better_connected_voter_that_is_fit() {
 
 #[tokio::test(start_paused = true)]
 async fn an_undiallable_leader_needs_only_one_link_to_a_successor_that_can_be_dialled() {
-    let links = Links::default();
+    let links = Links::without_call_backs();
     let replicas = group(&links, 3).await;
     cut(&links, &[(1, 2)]);
     let undiallable = async {

@@ -13,6 +13,7 @@ mod lost_files;
 mod network;
 mod peer_port;
 mod replica_faults;
+mod routers;
 mod snapshots;
 mod tls;
 
@@ -25,7 +26,7 @@ use parking_lot::Mutex;
 use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
 
 pub(crate) use disk::{Failure, Keep, MemoryDisk};
-pub(crate) use network::{Links, MemoryNetwork};
+pub(crate) use network::{Firewall, Links, MemoryNetwork};
 
 /// Records every payload with its index; snapshots use postcard. It is not settled after the payload `open`.
 #[derive(Clone, Default)]

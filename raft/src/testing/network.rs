@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -15,6 +16,16 @@ use crate::network::{BoxStream, Listener, Network};
 
 /// The size in bytes above which a chunk is large.
 const MTU: usize = 1_400;
+
+/// The length of the frame that asks for a standing connection, and its body.
+const STANDING_REQUEST: (usize, u8) = (9, 8);
+
+/// What a firewall does to a new connection.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Firewall {
+    Refuses,
+    Drops,
+}
 
 type Backlogs = BTreeMap<String, mpsc::UnboundedSender<BoxStream>>;
 
@@ -83,8 +94,14 @@ pub(crate) struct Links {
     small_mtu: Arc<Mutex<BTreeSet<String>>>,
     /// The members whose large chunks end their connection.
     resetting: Arc<Mutex<BTreeSet<String>>>,
-    /// The members whose new connections are refused.
-    refused: Arc<Mutex<BTreeSet<String>>>,
+    /// By dialling and dialled member: what keeps new connections from being opened.
+    firewalls: Arc<Mutex<BTreeMap<(String, String), Firewall>>>,
+    /// The number of dials so far, which also numbers the connections.
+    dials: Arc<AtomicU64>,
+    /// The connections below this number deliver nothing any more.
+    forgotten_below: Arc<AtomicU64>,
+    /// Whether a request for a standing connection ends its connection, as it does at a node of release 0.9.0.
+    lacks_call_backs: Arc<AtomicBool>,
     /// The latency of each chunk.
     delay: Duration,
 }
@@ -126,14 +143,44 @@ impl Links {
         self.resetting.lock().insert(from.to_owned());
     }
 
-    /// Refuses the new connections of these members, and of no others.
-    pub(crate) fn refuse_dials_from(&self, members: &[&str]) {
-        *self.refused.lock() = members.iter().map(|member| (*member).to_owned()).collect();
+    /// Links between members that behave like release 0.9.0. They must not use TLS.
+    pub(crate) fn without_call_backs() -> Links {
+        let links = Links::default();
+        links.lacks_call_backs.store(true, Ordering::Relaxed);
+        links
+    }
+
+    /// Keeps a member from opening new connections to another.
+    pub(crate) fn block_dials(&self, from: u64, to: u64, firewall: Firewall) {
+        let way = (format!("node{from}"), format!("node{to}"));
+        self.firewalls.lock().insert(way, firewall);
+    }
+
+    pub(crate) fn allow_all_dials(&self) {
+        self.firewalls.lock().clear();
+    }
+
+    pub(crate) fn dials(&self) -> u64 {
+        self.dials.load(Ordering::Relaxed)
+    }
+
+    /// Silences all established connections, as a router does that restarts.
+    pub(crate) fn forget_connections(&self) {
+        self.forgotten_below.store(self.dials(), Ordering::Relaxed);
+    }
+
+    fn ends_connection(&self, from: &str, chunk: &[u8]) -> bool {
+        let (len, body) = STANDING_REQUEST;
+        if chunk.len() == len && chunk.ends_with(&[body]) {
+            return self.lacks_call_backs.load(Ordering::Relaxed);
+        }
+        chunk.len() > MTU && self.resetting.lock().contains(from)
     }
 
     /// Forwards bytes until either end closes. Chunks travel concurrently, so latency doesn't limit bandwidth.
     async fn carry(
         self,
+        connection: u64,
         way: (String, String),
         mut from: ReadHalf<BoxStream>,
         mut to: WriteHalf<BoxStream>,
@@ -152,12 +199,19 @@ impl Links {
         };
         let mut closed = self.closed.subscribe();
         let arriving = async move {
-            while let Some((at, bytes)) = arrives.recv().await {
+            let is_forgotten = || connection < self.forgotten_below.load(Ordering::Relaxed);
+            loop {
+                let arrival = arrives.recv().await;
+                if is_forgotten() {
+                    std::future::pending::<()>().await;
+                }
+                let Some((at, bytes)) = arrival else { break };
+
                 sleep_until(at).await;
                 if bytes.len() > MTU && self.small_mtu.lock().contains(&way.0) {
                     std::future::pending::<()>().await;
                 }
-                if bytes.len() > MTU && self.resetting.lock().contains(&way.0) {
+                if self.ends_connection(&way.0, &bytes) {
                     break;
                 }
                 // Hold the bytes back while this direction is closed. The wait can't fail, because this task owns a sender.
@@ -181,9 +235,16 @@ impl Network for Link {
         Box::pin(async move {
             // As with TCP, connecting takes one round trip.
             sleep(2 * self.links.delay).await;
-            if self.links.refused.lock().contains(&self.name) {
-                return Err(io::ErrorKind::ConnectionRefused.into());
+            let connection = self.links.dials.fetch_add(1, Ordering::Relaxed);
+
+            let way = (self.name.clone(), addr.to_owned());
+            let firewall = self.links.firewalls.lock().get(&way).copied();
+            match firewall {
+                Some(Firewall::Refuses) => return Err(io::ErrorKind::ConnectionRefused.into()),
+                Some(Firewall::Drops) => std::future::pending().await,
+                None => {}
             }
+
             let far = self.links.network.dial(addr).await?;
             let (near, middle) = duplex(64 << 10);
             let (from_near, to_near) = split(Box::new(middle) as BoxStream);
@@ -193,8 +254,8 @@ impl Network for Link {
                 (addr.to_owned(), self.name.clone()),
             );
             // The two forwarding tasks end with the connection, or with the test's runtime.
-            tokio::spawn(self.links.clone().carry(there, from_near, to_far));
-            tokio::spawn(self.links.clone().carry(back, from_far, to_near));
+            tokio::spawn(self.links.clone().carry(connection, there, from_near, to_far));
+            tokio::spawn(self.links.clone().carry(connection, back, from_far, to_near));
             Ok(Box::new(near) as BoxStream)
         })
     }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::log_lines::Lines;
 use super::replica_faults::{PATIENCE, config, leads, members, write};
-use super::{Journal, Links, MemoryDisk, MemoryNetwork};
+use super::{Firewall, Journal, Links, MemoryDisk, MemoryNetwork};
 use crate::network::{BoxStream, Listener, Network};
 use crate::{KeyRegistry, NoService, NodeKey, PeerAddr, PeerTls, Rejection, Replica, Secret, StartOptions};
 
@@ -82,6 +82,22 @@ async fn replicate(replicas: &[Replica]) {
 async fn refusal(from: &Replica, to: u64) -> String {
     let error = from.greet(to, &format!("node{to}")).await.expect_err("refused");
     error.to_string()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_is_called_back_authenticates_its_peer_by_tls() {
+    let links = Links::default();
+    links.block_dials(1, 2, Firewall::Drops);
+    let keys = [1, 2].map(|seed| tls(seed, &[1, 2]));
+    let server = start(1, Some(&keys[0]), links.of("node1")).await;
+    let home = start(2, Some(&keys[1]), links.of("node2")).await;
+
+    server.initialize(members(1..=2)).await.expect("a member");
+    let replicas = [server, home];
+    replicate(&replicas).await;
+
+    keys[0].set_registry(registry(&[1, 9], &[2]));
+    assert!(replicas[0].greet(2, "node2").await.is_err());
 }
 
 /// Records all that the dialling side sends.

@@ -1,20 +1,24 @@
-//! Chooses the addresses at which a peer is dialled.
+//! Gets a connection to a peer, by dialling it or by a [call-back](super::call_back).
+//!
+//! A router usually drops unwanted connections without an answer, and such a dial takes longer than an election. So the two ways
+//! race. The dial has a head start for as long as it wins, so that a healthy cluster opens no second connection.
 //!
 //! Raft's membership holds the address a node was added with, which can't change for a voter. A node that has moved is found through the
 //! configuration or the address that the application registered. Either may be outdated, so both are tried concurrently; the handshake
 //! confirms the node's identity.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
 use std::io;
 
 use bytes::Bytes;
-use futures::future::select_ok;
+use futures::future::{BoxFuture, Either, select, select_ok};
 use parking_lot::Mutex;
+use tokio::time::timeout;
 
-use super::Context;
 use super::frame::Frames;
-use super::handshake;
-use super::hello::Lane;
+use super::hello::{HELLO_BYTES, Lane};
+use super::{Context, call_back, handshake};
 
 /// The addresses that the application has registered.
 #[derive(Default)]
@@ -26,19 +30,30 @@ impl RegisteredAddresses {
     }
 }
 
+/// The peers whose last dial has failed, or has used up its head start. A dial that succeeds removes its peer.
+#[derive(Default)]
+pub(crate) struct LateDials(Mutex<BTreeSet<u64>>);
+
+/// A connection that this node has opened.
+pub(super) struct Direct {
+    pub(super) frames: Frames,
+    /// The address at which the peer has answered.
+    pub(super) addr: String,
+}
+
 /// Connects to a peer and completes the handshake.
 ///
 /// # Errors
-/// As [`handshake::initiate`].
+/// As [`handshake::initiate`]. It is `ConnectionRefused` only if the peer has no standing connection to this node either.
 pub(super) async fn dial(context: &Context, target: u64, addr: &str, lane: Lane) -> io::Result<Frames> {
     dial_with(context, target, addr, lane, Bytes::new()).await
 }
 
 /// Like [`dial`], but sends a small first request right after the hello, which saves a round trip. A peer that refuses the hello
-/// ignores the request, and the response is read only after a valid welcome.
+/// ignores the request, and the response is read only after a valid welcome. The peer may get the request on several connections.
 ///
 /// # Errors
-/// As [`handshake::initiate`].
+/// As [`dial`].
 pub(super) async fn dial_with(
     context: &Context,
     target: u64,
@@ -46,23 +61,99 @@ pub(super) async fn dial_with(
     lane: Lane,
     request: Bytes,
 ) -> io::Result<Frames> {
-    let configured = context.config.addresses.get(&target).map(String::as_str);
-    let registered = context.registered.0.lock().get(&target).cloned();
-    let first = configured.or(registered.as_deref()).unwrap_or(added_at);
-    let dial = |addr| handshake::initiate(context, target, addr, lane, request.clone());
-    match registered.as_deref().filter(|second| *second != first) {
-        None => {
-            let connected = dial(first).await;
-            context.reachability.note(target, first, &connected);
-            connected
-        }
-        Some(second) => {
-            let either = select_ok([Box::pin(dial(first)), Box::pin(dial(second))]).await;
-            let connected = either.map(|(frames, _)| frames);
-            context
-                .reachability
-                .note(target, &format!("{first} or {second}"), &connected);
-            connected
+    let connected = race(context, target, added_at, lane, request).await;
+
+    let tried = addresses(context, target, added_at).join(" or ");
+    context.reachability.note(target, &tried, &connected);
+    connected
+}
+
+async fn race(
+    context: &Context,
+    target: u64,
+    added_at: &str,
+    lane: Lane,
+    request: Bytes,
+) -> io::Result<Frames> {
+    let dialling = dial_directly(context, target, added_at, lane, request.clone());
+    let mut dialling: BoxFuture<'_, io::Result<Direct>> = Box::pin(dialling);
+
+    let is_late = context.late_dials.0.lock().contains(&target);
+    if !is_late {
+        match timeout(context.config.timing.heartbeat, &mut dialling).await {
+            Ok(Ok(direct)) => return Ok(direct.frames),
+            Ok(Err(error)) => dialling = Box::pin(ready(Err(error))),
+            // Note this at once, because an election may give up before either way has finished.
+            Err(_) => drop(context.late_dials.0.lock().insert(target)),
         }
     }
+
+    let connection = Box::pin(call_back::request(context, target));
+    let calling_back = Box::pin(handshake::initiate(context, target, connection, lane, request));
+    match select(dialling, calling_back).await {
+        Either::Left((Ok(direct), _)) => Ok(direct.frames),
+        Either::Right((Ok(frames), _)) => Ok(frames),
+        Either::Left((Err(of_dial), calling_back)) => calling_back
+            .await
+            .map_err(|of_call_back| both_failed(context, target, of_dial, &of_call_back)),
+        Either::Right((Err(of_call_back), dialling)) => match dialling.await {
+            Ok(direct) => Ok(direct.frames),
+            Err(of_dial) => Err(both_failed(context, target, of_dial, &of_call_back)),
+        },
+    }
+}
+
+/// Chooses the error. A refused dial is taken to mean that the peer's process has died, which a standing connection disproves.
+fn both_failed(context: &Context, target: u64, of_dial: io::Error, of_call_back: &io::Error) -> io::Error {
+    let has_reason = of_dial.kind() == io::ErrorKind::PermissionDenied;
+    if has_reason || !context.call_backs.is_offered_by(target) {
+        return of_dial;
+    }
+
+    let message = format!("{of_dial}, and a call-back failed too: {of_call_back}");
+    io::Error::new(of_call_back.kind(), message)
+}
+
+/// Dials a peer at all of its addresses, and completes the handshake at one of them.
+///
+/// # Errors
+/// As [`handshake::initiate`].
+pub(super) async fn dial_directly(
+    context: &Context,
+    target: u64,
+    added_at: &str,
+    lane: Lane,
+    request: Bytes,
+) -> io::Result<Direct> {
+    let dial_at = |addr: String| {
+        let request = request.clone();
+        Box::pin(async move {
+            let connection = async { Ok(Frames::new(context.network.dial(&addr).await?, HELLO_BYTES)) };
+            let frames = handshake::initiate(context, target, Box::pin(connection), lane, request).await?;
+            io::Result::Ok(Direct { frames, addr })
+        })
+    };
+    let attempts = Vec::from_iter(addresses(context, target, added_at).into_iter().map(dial_at));
+    let dialled = select_ok(attempts).await;
+
+    let mut late = context.late_dials.0.lock();
+    if dialled.is_ok() {
+        late.remove(&target);
+    } else {
+        late.insert(target);
+    }
+    dialled.map(|(direct, _)| direct)
+}
+
+/// One or two addresses of a peer.
+fn addresses(context: &Context, target: u64, added_at: &str) -> Vec<String> {
+    let configured = context.config.addresses.get(&target).cloned();
+    let registered = context.registered.0.lock().get(&target).cloned();
+
+    let mut addresses = Vec::from_iter(configured.into_iter().chain(registered));
+    addresses.dedup();
+    if addresses.is_empty() {
+        addresses.push(added_at.to_owned());
+    }
+    addresses
 }

@@ -6,10 +6,11 @@
 use std::io;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use futures::future::BoxFuture;
 use hmac::Mac as _;
 
 use super::frame::{Frames, invalid};
-use super::hello::{self, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, check, mac, refusal_mac};
+use super::hello::{self, CallBack, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, check, mac, refusal_mac};
 use super::refusal::{Code, REFUSED, Refusal};
 use super::{Context, within};
 use crate::codec::{Malformed, Reader};
@@ -21,7 +22,7 @@ fn denied(why: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, why.into())
 }
 
-/// Connects to exactly this address and completes the handshake, within the connect timeout. A non-empty `request` is sent right
+/// Waits for a connection and completes the handshake, within the connect timeout. A non-empty `request` is sent right
 /// after the hello.
 ///
 /// # Errors
@@ -29,12 +30,12 @@ fn denied(why: impl Into<String>) -> io::Error {
 pub(super) async fn initiate(
     context: &Context,
     target: u64,
-    addr: &str,
+    connection: BoxFuture<'_, io::Result<Frames>>,
     lane: Lane,
     request: Bytes,
 ) -> io::Result<Frames> {
     let connecting = async {
-        let mut frames = Frames::new(context.network.dial(addr).await?, HELLO_BYTES);
+        let mut frames = connection.await?;
         let hello = hello::hello(&context.identity, &context.config.secret, target, lane);
         if let Some(tls) = &context.tls {
             let (connecting, client_hello) = tls.start_connecting()?;
@@ -155,15 +156,21 @@ fn established(context: &Context, peer: u64, frames: &mut Frames) {
     }
 }
 
-/// Accepts a peer, within the deadline for connecting, or refuses it with a reason.
+/// Accepts a peer, within the deadline for connecting, or refuses it with a reason. Returns `None` for a call-back, whose handshake
+/// is left to the dial that has asked for it.
 ///
 /// # Errors
 /// The peer was refused, with the reason, or a network error occurred.
-pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<(Frames, Lane, u64)> {
+pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<Option<(Frames, Lane, u64)>> {
     let accepting = async {
         let (us, secret) = (&context.identity, &context.config.secret);
         let mut frames = Frames::new(stream, HELLO_BYTES);
         let hello = frames.next().await?;
+        if let Some(call_back) = CallBack::read(hello.clone()) {
+            context.call_backs.deliver(call_back, frames);
+            return Ok(None);
+        }
+
         let mut checked = check(us, secret, hello.clone());
         if let Some(tls) = &context.tls {
             checked = match TlsOffer::read(hello) {
@@ -196,7 +203,7 @@ pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<(
                 None => checked,
             };
         }
-        respond(context, frames, checked).await
+        respond(context, frames, checked).await.map(Some)
     };
     within(context.config.timing.connect, "the handshake", accepting).await
 }

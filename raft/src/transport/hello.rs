@@ -31,6 +31,9 @@ const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different on
 /// The maximum frame size before a peer is identified, in bytes.
 pub(super) const HELLO_BYTES: usize = 512;
 
+/// The byte in the place of the lane that marks a [`CallBack`].
+const CALL_BACK: u8 = 0;
+
 /// The purpose of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lane {
@@ -83,19 +86,61 @@ pub(super) fn refusal_mac(secret: &Secret, cluster: &[u8; 32], by: u64, of: u64,
     mac.finalize().into_bytes().into()
 }
 
-pub(super) fn hello(us: &Identity, secret: &Secret, target: u64, lane: Lane) -> Bytes {
-    let mut out = BytesMut::with_capacity(128);
+fn put_head(out: &mut BytesMut, us: &Identity, target: u64, lane: u8) {
     out.put_slice(MAGIC);
     out.put_u16(*SUPPORTED.start());
     out.put_u16(*SUPPORTED.end());
-    out.put_u8(lane as u8);
+    out.put_u8(lane);
     out.put_slice(&us.cluster);
     out.put_u64(us.node);
     out.put_u64(target);
+}
+
+pub(super) fn hello(us: &Identity, secret: &Secret, target: u64, lane: Lane) -> Bytes {
+    let mut out = BytesMut::with_capacity(128);
+    put_head(&mut out, us, target, lane as u8);
     out.put_u128(us.disk);
     let mac = mac(secret, &us.cluster, us.node, target, lane, us.disk);
     out.put_slice(&mac.finalize().into_bytes());
     out.freeze()
+}
+
+/// The unpredictable, single-use number with which a node recognises the connection that it has asked for.
+pub(super) type Ticket = [u8; 16];
+
+/// The first frame of a connection that a peer opens on request.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct CallBack {
+    pub(super) from: u64,
+    pub(super) ticket: Ticket,
+}
+
+/// Encodes a [`CallBack`]. It begins like a hello, so that a proxy finds the two nodes' ids in the same place.
+pub(super) fn call_back(us: &Identity, target: u64, ticket: Ticket) -> Bytes {
+    let mut out = BytesMut::with_capacity(128);
+    put_head(&mut out, us, target, CALL_BACK);
+    out.put_slice(&ticket);
+    out.freeze()
+}
+
+impl CallBack {
+    /// Parses a connection's first frame. Returns `None` unless it is a call-back. Only its ticket proves anything.
+    pub(super) fn read(frame: Bytes) -> Option<CallBack> {
+        let mut reader = Reader::new(frame);
+        let magic = reader.take(MAGIC.len(), "magic").ok()?;
+        let oldest_version = reader.u16("version").ok()?;
+        reader.u16("version").ok()?;
+        let lane = reader.u8("lane").ok()?;
+        if magic[..] != MAGIC[..] || oldest_version < FIRST_RANGE || lane != CALL_BACK {
+            return None;
+        }
+
+        reader.bytes32("cluster").ok()?;
+        let from = reader.u64("from").ok()?;
+        reader.u64("to").ok()?;
+        let ticket = reader.u128("ticket").ok()?.to_be_bytes();
+        Some(CallBack { from, ticket })
+    }
 }
 
 /// A hello that offers TLS, and plain text too unless TLS is `required`. Older builds ignore what follows the MAC.
@@ -347,6 +392,30 @@ mod tests {
                 let hints = offered.or(read_tls_welcome(frame.clone().into()));
                 assert!(hints.is_none_or(|hints| 8 * hints.len() < frame.len()));
             }
+        }
+    }
+
+    #[test]
+    fn a_call_back_begins_like_a_hello_but_is_never_taken_for_one() {
+        let node = |node| Identity {
+            cluster: [7; 32],
+            node,
+            disk: 9,
+        };
+        let secret = Secret([5; 32]);
+        let plain = hello(&node(1), &secret, 2, Lane::Control);
+        let frame = call_back(&node(1), 2, [3; 16]);
+
+        let expected = CallBack {
+            from: 1,
+            ticket: [3; 16],
+        };
+        assert_eq!(CallBack::read(frame.clone()), Some(expected));
+        assert_eq!(frame[11..59], plain[11..59]);
+        assert!(check(&node(2), &secret, frame.clone()).is_err());
+        assert_eq!(CallBack::read(plain), None);
+        for len in 0..frame.len() {
+            assert_eq!(CallBack::read(frame.slice(..len)), None);
         }
     }
 

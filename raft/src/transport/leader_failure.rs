@@ -1,8 +1,8 @@
 //! Starts an election early when the leader's process has died.
 //!
-//! A follower that loses its connection from the leader dials the leader. If the connection is *refused*, the process was killed (a
-//! leader that shuts down cleanly transfers leadership first). The follower then drops the lease that stops it from voting for
-//! others, and requests pre-votes after short random delays until there is a leader.
+//! A follower that loses its connection from the leader dials the leader. If the connection is *refused*, and the leader's standing
+//! connection has ended too, the process was killed (a leader that shuts down cleanly transfers leadership first). The follower then
+//! drops the lease that stops it from voting for others, and requests pre-votes after short random delays until there is a leader.
 //!
 //! This affects only *when* an election is attempted. A leader that is alive after all (its port may be blocked for this node only)
 //! is protected by the other nodes' leases: the pre-votes fail, and the term doesn't advance. A timeout proves nothing, and is left

@@ -4,6 +4,7 @@
 //!
 //! - A connection starts with a hello that names the cluster, both nodes, the sender's disk (see `disk_pins`) and the lane, and
 //!   proves knowledge of the peers' secret. On a mismatch the receiver refuses with a reason and closes.
+//! - The node that needs a connection sends the hello, also if it had to ask the peer to open that connection (see `call_back`).
 //! - Responses come in request order or carry the request's number. A connection abandoned with a request outstanding is closed,
 //!   so a response is never matched to the wrong request.
 //! - Every wait has a timeout, starting with the dial. Retries back off.
@@ -21,8 +22,10 @@
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
-//! control   1 vote, 2 pre-vote, 3 transfer, 6 survey or 7 links · postcard; 4 probe; 5 keys   (sent right behind the hello)
+//! control   1 vote, 2 pre-vote, 3 transfer, 6 survey or 7 links · postcard; 4 probe; 5 keys; 8 standing   (sent right behind the hello)
 //!   answer  0 · postcard, or 1 · error text; a build that doesn't know the request closes the connection
+//! standing  0 ping; 1 call back · ticket [16]; 2 failed · ticket [16]     (after the control request 8 and its answer)
+//! call-back a hello with lane 0, the ticket in place of the disk, and no MAC; the receiver's hello follows
 //! snapshot  1 begin · vote · body length u64 · body crc u32 · postcard meta
 //!           4 list · postcard attachments                      answer: 0 · postcard indexes of those wanted, or 1 · …
 //!           5 file · postcard index                            one wanted; its chunks and an end follow
@@ -52,6 +55,7 @@
 mod append;
 mod attachment;
 mod call;
+mod call_back;
 mod client;
 mod dial;
 mod fork_check;
@@ -68,6 +72,7 @@ mod refusal;
 mod rejection;
 mod server;
 mod snapshot;
+mod standing;
 mod survey;
 mod transfer;
 mod vacancy;
@@ -98,8 +103,9 @@ use crate::wal::Identity;
 pub(crate) use append::AppendFailures;
 pub(crate) use attachment::repair::run as repair_attachments;
 pub(crate) use call::CallClient;
+pub(crate) use call_back::CallBacks;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
-pub(crate) use dial::RegisteredAddresses;
+pub(crate) use dial::{LateDials, RegisteredAddresses};
 pub(crate) use greeting::{greet, run as greet_members};
 pub(crate) use key_lookup::{follow_members, look_up as look_up_keys};
 pub use pacing::Candidacy;
@@ -111,6 +117,7 @@ pub use rejection::Rejection;
 pub(crate) use rejection::Rejections;
 pub(crate) use server::{Server, serve};
 pub(crate) use snapshot::install::Installer;
+pub(crate) use standing::run as keep_standing_connections;
 pub(crate) use survey::{LastHeard, Links, Query, Survey, is_quorum};
 pub(crate) use vacancy::{Cause, Vacancy};
 
@@ -144,6 +151,8 @@ pub(crate) struct Context {
     pub(crate) vacancy: Vacancy,
     pub(crate) append_failures: AppendFailures,
     pub(crate) registered: RegisteredAddresses,
+    pub(crate) late_dials: LateDials,
+    pub(crate) call_backs: CallBacks,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,
     /// The loss for which the node started in quarantine, unless its disk is a copy.

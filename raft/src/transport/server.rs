@@ -12,6 +12,7 @@ use openraft::errors::RaftError;
 use openraft::raft::VoteResponse;
 use serde::Serialize;
 
+use super::call_back::{self, STANDING};
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
 use super::handshake;
@@ -46,13 +47,7 @@ pub(crate) struct Server {
 pub(crate) async fn serve(mut listener: Box<dyn Listener>, server: Arc<Server>) {
     loop {
         match listener.accept().await {
-            Ok((stream, addr)) => {
-                let connection = Arc::clone(&server);
-                server
-                    .context
-                    .seeds
-                    .spawn_for_peer(Box::pin(async move { connection.run(stream, addr).await }));
-            }
+            Ok((stream, addr)) => server.spawn_connection(stream, addr),
             Err(error) => {
                 tracing::warn!(%error, "can't accept a connection");
                 tokio::time::sleep(ACCEPT_BACKOFF).await;
@@ -62,9 +57,16 @@ pub(crate) async fn serve(mut listener: Box<dyn Listener>, server: Arc<Server>) 
 }
 
 impl Server {
+    /// Serves a connection on which the peer speaks first.
+    pub(super) fn spawn_connection(self: &Arc<Self>, stream: BoxStream, addr: String) {
+        let server = Arc::clone(self);
+        let serving = Box::pin(async move { server.run(stream, addr).await });
+        self.context.seeds.spawn_for_peer(serving);
+    }
+
     async fn run(&self, stream: BoxStream, addr: String) {
         let accepting = handshake::accept(&self.context, stream);
-        let Some((frames, lane, from)) = self.guard.admit(&addr, accepting).await else {
+        let Some((frames, lane, from)) = self.guard.admit(&addr, accepting).await.flatten() else {
             return;
         };
         let ended = match lane {
@@ -120,6 +122,10 @@ impl Server {
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
         let mut request = within(deadline, "waiting for the request", frames.next()).await?;
+        if request[..] == [STANDING] {
+            return call_back::serve(&self.context, frames, from).await;
+        }
+
         while let Some((kind, content)) = split_control(&request) {
             frames.queue(self.answer(kind, content, from).await?)?;
             within(deadline, "sending the response", frames.flush()).await?;

@@ -2,6 +2,9 @@
 //!
 //! Every query opens a new connection, as a vote request does: an established one may outlive a port forwarding. A peer asks others
 //! only simpler queries than the one it answers, so the nesting ends.
+//!
+//! Here a node can *dial* another if it gets a connection, directly or by a call-back. The two directions of a link therefore differ
+//! only while a standing connection is missing, as beside a node of release 0.9.0.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
