@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
+use ledger::checkpoint::RULES as CHECKPOINT_RULES;
 use ledger::state::ledger::CheckedEpochs;
 use ledger::{
     Action, Applied, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, NodeId, Outcome, Refusal,
@@ -452,6 +453,17 @@ impl StateMachine for Machine {
     }
 
     fn checkpoint(&mut self, position: Position) {
+        // An honest leader logs a checkpoint only after it has applied the adoption, which therefore comes earlier in the log.
+        let rules = self.ledger.read().rules();
+        if rules < CHECKPOINT_RULES {
+            let message = format!(
+                "the log has a checkpoint, which needs rules {CHECKPOINT_RULES}, but this ledger has rules {rules}: \
+                 a forged snapshot has hidden their adoption, or the leader is dishonest"
+            );
+            self.alarms.raise(position.index(), message);
+            return;
+        }
+
         self.certifier.capture(position);
     }
 
@@ -816,6 +828,59 @@ mod tests {
             own.restore_at(other, &position(2)).expect("a valid snapshot");
             assert_eq!(own.alarms.raised(), alarmed, "{epochs:?}");
         }
+    }
+
+    /// Applies a checkpoint's entry, as Raft does.
+    fn apply_checkpoint(machine: &mut Machine, index: u64) {
+        machine.apply(vec![committed(index, Body::Checkpoint {})]);
+        machine.checkpoint(position(index));
+    }
+
+    /// Applies the genesis, and an entry in which all nodes announce these rules and the admin adopts them.
+    fn adopt(machine: &mut Machine, rules: u32) {
+        let at = Timestamp::new(2_000).expect("a moment");
+        let sign =
+            |signer, nonce, action| sign_envelope(&key(signer), machine.cluster, [nonce; 16], at, action);
+        let announce = |signer: u8| {
+            let node = u64::from(signer);
+            sign(signer, 1, Action::KnowRules { node, rules })
+        };
+        let mut envelopes = Vec::from_iter((1..=3).map(announce));
+        envelopes.push(sign(3, 2, Action::AdoptRules { rules }));
+
+        machine.apply(vec![
+            committed(0, Body::Genesis { genesis: genesis() }),
+            committed(1, Body::Envelopes { envelopes }),
+        ]);
+        assert_eq!(machine.ledger.read().rules(), rules);
+    }
+
+    #[test]
+    fn a_checkpoint_raises_the_alarm_only_under_rules_that_have_none() {
+        for rules in 1..=ledger::state::rules_version::NEWEST {
+            let (mut machine, _feed) = machine(genesis().cluster());
+            adopt(&mut machine, rules);
+            apply_checkpoint(&mut machine, 2);
+
+            assert_eq!(machine.alarms.raised(), rules < 4, "rules {rules}");
+        }
+    }
+
+    #[test]
+    fn a_snapshot_that_hides_the_adoption_raises_the_alarm_at_the_next_checkpoint() {
+        let (mut forger, _feed) = machine(genesis().cluster());
+        adopt(&mut forger, 4);
+        ledger::checkpoint::forgery::earlier_rules(&mut forger.ledger.write());
+
+        let (mut deceived, _feed) = machine(genesis().cluster());
+        let restored = deceived.restore_at(snapshot(&mut forger), &position(1));
+        restored.expect("nothing shows the forgery yet");
+        deceived.apply(vec![committed(2, Body::Tick {})]);
+        assert!(!deceived.alarms.raised());
+
+        apply_checkpoint(&mut deceived, 3);
+        let indexes = Vec::from_iter(deceived.alarms.list().iter().map(|alarm| alarm.index));
+        assert_eq!(indexes, [3]);
     }
 
     /// The entry with a node's signature over a header.

@@ -98,9 +98,6 @@ impl Certifier {
             checkpoints,
             ..
         } = &*self.local;
-        if !checkpoints.is_required() {
-            return;
-        }
         let (began, index, ledger) = (Instant::now(), position.index(), ledger.read());
         match State::capture(&ledger, kept_log.as_ref().map(|log| log.contents())) {
             Some(state) => {

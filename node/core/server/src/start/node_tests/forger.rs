@@ -1,4 +1,4 @@
-//! The file `certified-only`, which simulated nodes don't have. The scenario `missed-adoption` shows a node without it.
+//! Dishonest peers in a cluster that began under rules without checkpoints.
 
 use std::fs;
 use std::sync::Arc;
@@ -9,9 +9,37 @@ use raft::FileDisk;
 
 use super::three_nodes::{Three, act, key, on_local_set, reached, stop, upsert, within};
 use crate::fault_injection::byzantine::{ByzantineConfig, Misbehaviour};
+use crate::gateway::peer_protocol::{self, Request};
 use crate::gateway::{Backend as _, sign_envelope};
 use crate::start::{Home, Node};
 
+/// Such a checkpoint would raise every node's alarm.
+#[tokio::test]
+async fn no_peer_gets_a_checkpoint_logged_under_old_rules() {
+    on_local_set(async {
+        let three = Three::new("");
+        let nodes = [three.start(1, None).await, three.start(2, None).await];
+        act(&nodes[0], upsert("pv", None, None)).await;
+
+        for (asker, peer) in nodes.iter().zip([2, 1]) {
+            let request = peer_protocol::encode(&Request::Checkpoint(0));
+            let answer = asker
+                .gateway()
+                .replica()
+                .call(peer, request, Duration::from_secs(30));
+            answer.await.expect("an answer");
+        }
+
+        for node in &nodes {
+            act(node, upsert("roof", None, None)).await;
+            assert_eq!(node.gateway().status().alarms, Vec::<String>::new());
+        }
+        stop(nodes).await;
+    })
+    .await;
+}
+
+/// Simulated nodes don't have that file. The scenario `missed-adoption` shows a node without it.
 #[tokio::test]
 async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertified_snapshot() {
     on_local_set(async {
