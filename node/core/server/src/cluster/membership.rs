@@ -4,7 +4,7 @@
 //! crashes and is logged with the key that requested it. The leader checks again before it changes the voters, as a node may have
 //! died since the change entered the log.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ledger::NodeId;
@@ -30,8 +30,14 @@ pub(crate) enum Step {
     Remove(NodeId),
 }
 
+/// The learners that have missed a roll call, each with the log index that it must sync before it is called again.
+///
+/// A learner that is down still looks caught up while little is written. Calling it again and again would fill the log, and hold back
+/// the changes that don't need it.
+type Absent = BTreeMap<NodeId, Option<u64>>;
+
 /// The next step towards the desired membership; `None` once it is reached, or while `wanted` may be outdated.
-pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
+fn next(wanted: &Members, status: &Status, absent: &Absent) -> Option<Step> {
     // A leader that is no member any more only waits until its removal is committed. Each further change would delay its handover.
     if !status.addrs.contains_key(&status.id) {
         return None;
@@ -59,7 +65,7 @@ pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
         .voters
         .iter()
         .copied()
-        .filter(|node| fit(*node, status) && !elsewhere(node))
+        .filter(|node| fit(*node, status, absent) && !elsewhere(node))
         .collect();
     if !fit.is_empty() && status.voters != [fit.clone()] {
         return Some(Step::ChangeVoters(fit));
@@ -75,20 +81,38 @@ pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
 }
 
 /// Whether a member is a voter or has nearly caught up. One that never responded hasn't, however short the log is.
-fn fit(node: NodeId, status: &Status) -> bool {
+fn fit(node: NodeId, status: &Status, absent: &Absent) -> bool {
     let matched = status.matched.get(&node).copied().flatten();
     let caught_up = matched.is_some_and(|matched| matched + LAG >= status.committed.unwrap_or(0));
-    status.addrs.contains_key(&node) && (votes(node, status) || caught_up)
+    let is_absent = absent.get(&node).is_some_and(|missed| matched < *missed);
+
+    status.addrs.contains_key(&node) && (votes(node, status) || (caught_up && !is_absent))
 }
 
 fn votes(node: NodeId, status: &Status) -> bool {
     status.voters.iter().any(|config| config.contains(&node))
 }
 
-/// Whether a majority of these nodes acknowledges entries. Raft can't take back a change to voters that don't.
-async fn can_commit(replica: &Replica, voters: &BTreeSet<NodeId>) -> bool {
-    let enough = |responding: &BTreeSet<NodeId>| has_majority(voters, responding);
-    roll_call(replica, enough).await.as_ref().is_some_and(enough)
+/// Whether these nodes may become the voters, and notes the learners among them that don't acknowledge entries.
+///
+/// A majority must acknowledge them, because Raft can't take the change back. So must each learner: one that is down would raise
+/// the majority without adding to it, and one more failure could stop the writes.
+async fn confirm_voters(replica: &Replica, voters: &BTreeSet<NodeId>, absent: &mut Absent) -> bool {
+    let status = replica.status();
+    let learners: BTreeSet<NodeId> = voters
+        .iter()
+        .copied()
+        .filter(|node| !votes(*node, &status))
+        .collect();
+    let enough =
+        |responding: &BTreeSet<NodeId>| has_majority(voters, responding) && learners.is_subset(responding);
+    let Some(responding) = roll_call(replica, enough).await else {
+        return false;
+    };
+
+    let committed = replica.status().committed;
+    absent.extend(learners.difference(&responding).map(|node| (*node, committed)));
+    enough(&responding)
 }
 
 /// Reconciles Raft's membership with the ledger's while this node leads, and updates members' addresses. Runs until the node stops.
@@ -98,6 +122,7 @@ pub(crate) async fn run(gateway: Gateway) {
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     // The step that was logged last, so that its retries aren't logged again.
     let mut told = None;
+    let mut absent = Absent::new();
     loop {
         tick.tick().await;
         replica.register_addresses(gateway.prober().registry().addresses.clone());
@@ -107,8 +132,10 @@ pub(crate) async fn run(gateway: Gateway) {
             Role::Leader => {}
             _ => continue,
         }
+        absent.retain(|node, _| status.learners.contains(node));
+
         // Before the genesis is applied, the ledger has no members and there is no step.
-        let Some(step) = next(status::read(gateway.ledger()).members(), &status) else {
+        let Some(step) = next(status::read(gateway.ledger()).members(), &status, &absent) else {
             told = None;
             continue;
         };
@@ -119,12 +146,12 @@ pub(crate) async fn run(gateway: Gateway) {
         }
         if let Step::ChangeVoters(voters) = &step
             && status.voters.last() != Some(voters)
-            && !can_commit(&replica, voters).await
+            && !confirm_voters(&replica, voters, &mut absent).await
         {
             if is_news {
                 tracing::warn!(
                     ?voters,
-                    "voter change postponed until a majority of the new voters responds"
+                    "voter change postponed until a majority of the new voters responds, and each learner among them"
                 );
             }
             continue;
@@ -151,6 +178,11 @@ mod tests {
         nodes.iter().copied().collect()
     }
 
+    /// The next step if no learner has missed a roll call.
+    fn step(wanted: &Members, status: &Status) -> Option<Step> {
+        next(wanted, status, &Absent::new())
+    }
+
     fn status(members: &[NodeId], voters: &[&[NodeId]]) -> Status {
         Status {
             id: members[0],
@@ -170,30 +202,30 @@ mod tests {
             ..Members::default()
         };
         let began = status(&[1, 2, 3], &[&[1, 2, 3]]);
-        assert_eq!(next(&wanted, &began), None);
+        assert_eq!(step(&wanted, &began), None);
 
         wanted.joined.insert(4, "n4".to_owned());
         assert_eq!(
-            next(&wanted, &began),
+            step(&wanted, &began),
             Some(Step::AddLearner(4, PeerAddr("n4".to_owned())))
         );
         let mut learns = status(&[1, 2, 3, 4], &[&[1, 2, 3]]);
-        assert_eq!(next(&wanted, &learns), None);
+        assert_eq!(step(&wanted, &learns), None);
 
         wanted.voters = set(&[1, 2, 3, 4]);
         for committed in [3, 5_000] {
             learns.committed = Some(committed);
-            assert_eq!(next(&wanted, &learns), None, "it has nothing of the log yet");
+            assert_eq!(step(&wanted, &learns), None, "it has nothing of the log yet");
         }
         learns.matched.insert(4, Some(4_500));
         assert_eq!(
-            next(&wanted, &learns),
+            step(&wanted, &learns),
             Some(Step::ChangeVoters(set(&[1, 2, 3, 4])))
         );
         // A leader that finds a joint configuration finishes the change.
         let joint = status(&[1, 2, 3, 4], &[&[1, 2, 3], &[1, 2, 3, 4]]);
         assert_eq!(
-            next(&wanted, &joint),
+            step(&wanted, &joint),
             Some(Step::ChangeVoters(set(&[1, 2, 3, 4])))
         );
 
@@ -201,7 +233,7 @@ mod tests {
         away.committed = Some(50_000);
         away.matched = [(2, Some(50_000)), (3, Some(49_990)), (4, Some(4_500))].into();
         assert_eq!(
-            next(&wanted, &away),
+            step(&wanted, &away),
             None,
             "who votes goes on voting, however far behind"
         );
@@ -209,10 +241,34 @@ mod tests {
         wanted.voters = set(&[2, 3, 4]);
         wanted.removed.insert(1);
         let votes = status(&[1, 2, 3, 4], &[&[1, 2, 3, 4]]);
-        assert_eq!(next(&wanted, &votes), Some(Step::ChangeVoters(set(&[2, 3, 4]))));
+        assert_eq!(step(&wanted, &votes), Some(Step::ChangeVoters(set(&[2, 3, 4]))));
         let retired = status(&[1, 2, 3, 4], &[&[2, 3, 4]]);
-        assert_eq!(next(&wanted, &retired), Some(Step::Remove(1)));
-        assert_eq!(next(&wanted, &status(&[2, 3, 4], &[&[2, 3, 4]])), None);
+        assert_eq!(step(&wanted, &retired), Some(Step::Remove(1)));
+        assert_eq!(step(&wanted, &status(&[2, 3, 4], &[&[2, 3, 4]])), None);
+    }
+
+    #[test]
+    fn a_learner_that_missed_a_roll_call_holds_nothing_back_and_is_promoted_once_it_has_synced_it() {
+        let mut wanted = Members {
+            voters: set(&[1, 2, 3, 4]),
+            ..Members::default()
+        };
+        let mut leader = status(&[1, 2, 3, 4, 5], &[&[1, 2, 3]]);
+        leader.committed = Some(30);
+        leader.matched = [(4, Some(19)), (5, Some(30))].into();
+        let absent = Absent::from([(4, Some(20))]);
+        let change = |voters| Some(Step::ChangeVoters(set(voters)));
+        assert_eq!(next(&wanted, &leader, &absent), None);
+
+        wanted.voters.insert(5);
+        assert_eq!(next(&wanted, &leader, &absent), change(&[1, 2, 3, 5]));
+
+        wanted.voters.remove(&5);
+        wanted.removed.insert(5);
+        assert_eq!(next(&wanted, &leader, &absent), Some(Step::Remove(5)));
+
+        leader.matched.insert(4, Some(20));
+        assert_eq!(next(&wanted, &leader, &absent), change(&[1, 2, 3, 4]));
     }
 
     #[test]
@@ -223,9 +279,9 @@ mod tests {
         };
         let mut leader = status(&[1, 2, 3, 4], &[&[1, 2, 3, 4]]);
         (leader.applied, leader.membership_at) = (Some(19), Some(20));
-        assert_eq!(next(&wanted, &leader), None, "node 4 may have been promoted");
+        assert_eq!(step(&wanted, &leader), None, "node 4 may have been promoted");
         leader.applied = Some(20);
-        assert_eq!(next(&wanted, &leader), Some(Step::ChangeVoters(set(&[1, 2, 3]))));
+        assert_eq!(step(&wanted, &leader), Some(Step::ChangeVoters(set(&[1, 2, 3]))));
     }
 
     #[test]
@@ -235,12 +291,12 @@ mod tests {
             joined: [(4, "n4b".to_owned())].into(),
             ..Members::default()
         };
-        assert_eq!(next(&wanted, &status(&[1, 2, 3, 4], &[&[1, 2, 3, 4]])), None);
+        assert_eq!(step(&wanted, &status(&[1, 2, 3, 4], &[&[1, 2, 3, 4]])), None);
         let learns = status(&[1, 2, 3, 4], &[&[1, 2, 3]]);
-        assert_eq!(next(&wanted, &learns), Some(Step::Remove(4)));
+        assert_eq!(step(&wanted, &learns), Some(Step::Remove(4)));
         let gone = status(&[1, 2, 3], &[&[1, 2, 3]]);
         assert_eq!(
-            next(&wanted, &gone),
+            step(&wanted, &gone),
             Some(Step::AddLearner(4, PeerAddr("n4b".to_owned())))
         );
     }
@@ -253,15 +309,15 @@ mod tests {
             ..Members::default()
         };
         let leads = status(&[1, 2, 3, 4], &[&[2, 3]]);
-        assert_eq!(next(&wanted, &leads), Some(Step::Remove(4)));
+        assert_eq!(step(&wanted, &leads), Some(Step::Remove(4)));
         assert_eq!(
-            next(&wanted, &status(&[1, 2, 3], &[&[2, 3]])),
+            step(&wanted, &status(&[1, 2, 3], &[&[2, 3]])),
             Some(Step::Remove(1))
         );
         let gone = Status {
             id: 1,
             ..status(&[2, 3, 4], &[&[2, 3]])
         };
-        assert_eq!(next(&wanted, &gone), None);
+        assert_eq!(step(&wanted, &gone), None);
     }
 }
