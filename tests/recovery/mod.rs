@@ -4,6 +4,7 @@ mod backups;
 mod certified;
 mod copies;
 mod data_directory;
+mod entry_versions;
 mod generations;
 #[cfg(target_os = "linux")]
 mod interruptions;

@@ -109,6 +109,12 @@ impl Image {
         })
     }
 
+    /// The disk, read-only, for the files that the application keeps there.
+    #[doc(hidden)]
+    pub fn disk(&self) -> &dyn Disk {
+        &*self.disk
+    }
+
     /// The owner of the disk.
     pub fn owner(&self) -> Owner {
         self.owner

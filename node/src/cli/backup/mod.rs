@@ -257,7 +257,8 @@ fn cluster_text(
 async fn copy(disk: &Path, to: &Path, goal: Option<Acknowledged>) -> Result<Image, Failure> {
     let mut poll = None;
     loop {
-        let copied = offline::copy(Arc::new(FileDisk::read_only(disk)), Arc::new(FileDisk::new(to))).await;
+        let copied =
+            recovery::back_up(Arc::new(FileDisk::read_only(disk)), Arc::new(FileDisk::new(to))).await;
         let image =
             copied.map_err(|error| Failure::Usage(format!("can't copy {}: {error}", disk.display())))?;
         let may_catch_up =

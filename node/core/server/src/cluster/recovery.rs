@@ -23,6 +23,7 @@ use crate::audit::kept_log::Contents;
 use crate::audit::record::Record;
 use crate::checkpoint::files::{Known, add_digests, check_files};
 use crate::checkpoint::snapshot::{self, Snapshot, State};
+use crate::gateway::copy_seen_version;
 use crate::keys::identity;
 
 /// Why a recovery is not possible.
@@ -54,6 +55,14 @@ pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
 #[doc(hidden)]
 pub async fn has_run(home: Arc<dyn Disk>, group: [u8; 32]) -> io::Result<bool> {
     Ok(RunRecord { home, group }.read().await?.is_some())
+}
+
+/// Copies all that a recovery needs from a node's disk, which may be in use.
+#[doc(hidden)]
+pub async fn back_up(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
+    let image = raft::offline::copy(Arc::clone(&from), Arc::clone(&to)).await?;
+    copy_seen_version(&*from, &*to).await?;
+    Ok(image)
 }
 
 /// A disk's ledger at its cut.
@@ -245,7 +254,12 @@ impl Source {
             }
             false => snapshot::uncertified(ledger, self.kept),
         };
-        self.image.seed(to, (group, node), voters, (index, state)).await?;
+        self.image
+            .seed(Arc::clone(&to), (group, node), voters, (index, state))
+            .await?;
+
+        // A member that is still down must not hold back the requests that it is known to read.
+        copy_seen_version(self.image.disk(), &*to).await?;
         Ok(lineage)
     }
 

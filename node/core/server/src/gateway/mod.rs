@@ -60,6 +60,7 @@ pub(crate) use majority_monitor::MajorityMonitor;
 pub(crate) use membership_check::{has_majority, roll_call};
 pub(crate) use offer::Offer;
 pub(crate) use peer_prober::PeerProber;
+pub(crate) use peer_prober::copy_seen_version;
 pub(crate) use peer_service::PeerService;
 pub(crate) use read_barrier::start_barrier;
 

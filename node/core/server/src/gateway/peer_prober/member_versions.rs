@@ -205,6 +205,14 @@ pub(super) async fn store(disk: &dyn Disk, version: u8) -> io::Result<()> {
     disk.sync_dir(DIR).await
 }
 
+/// Copies what [`store`] has recorded to the disk of a backup or of a new generation.
+pub(crate) async fn copy_seen_version(from: &dyn Disk, to: &dyn Disk) -> io::Result<()> {
+    match load(from).await? {
+        COMMON_VERSION => Ok(()),
+        version => store(to, version).await,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -291,6 +299,20 @@ mod tests {
 
         assert_eq!(versions.seen(), 0);
         assert_eq!(versions.check_version(8), Err(RequestError::NoLeader));
+    }
+
+    #[tokio::test]
+    async fn a_copy_claims_exactly_the_version_that_was_seen() {
+        for version in COMMON_VERSION..=NEWEST {
+            let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+            let [from, to] = dirs.each_ref().map(|dir| raft::FileDisk::new(dir.path()));
+            if version > COMMON_VERSION {
+                store(&from, version).await.expect("no error");
+            }
+
+            copy_seen_version(&from, &to).await.expect("no error");
+            assert_eq!(load(&to).await.expect("no error"), version);
+        }
     }
 
     #[tokio::test]

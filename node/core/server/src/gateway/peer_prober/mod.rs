@@ -6,6 +6,7 @@
 mod member_versions;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +20,7 @@ use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
+pub(crate) use self::member_versions::copy_seen_version;
 use self::member_versions::{COMMON_VERSION, MemberVersions};
 use super::cadence;
 use super::peer_protocol::{self, Report, Request, Response};
@@ -76,6 +78,19 @@ impl State {
         let answer = self.answers.get(&node)?;
         (answer.received.elapsed() <= VALID).then_some(answer)
     }
+
+    /// The responding members that may have seen an unreachable one read the newest entry version.
+    fn possible_informants(&self) -> Vec<NodeId> {
+        if self.unreachable.is_empty() || self.versions.seen() == NEWEST {
+            return Vec::new();
+        }
+
+        let is_upgraded = |node: &NodeId| {
+            let report = self.fresh(*node).and_then(|answer| answer.report);
+            report.is_some_and(|report| report.entry_version >= NEWEST)
+        };
+        self.members.iter().copied().filter(is_upgraded).collect()
+    }
 }
 
 impl PeerProber {
@@ -111,6 +126,7 @@ impl PeerProber {
             biased;
             Err(error) = self.persist_versions(&*disk) => replica.disk_failed(&error),
             () = self.probe_members(&replica) => {}
+            never = self.follow_seen_versions(&replica) => match never {},
         }
     }
 
@@ -136,6 +152,25 @@ impl PeerProber {
             }
         }
         Ok(())
+    }
+
+    /// While a member is unreachable, asks the others what they have seen, before a request needs it. After a recovery only one node
+    /// knows, and that one may fail next.
+    async fn follow_seen_versions(&self, replica: &Replica) -> Infallible {
+        // A member that has answered isn't asked again, because release 0.8.0 logs a warning for each such request.
+        let mut informants = BTreeSet::new();
+        while self.seen_version() < NEWEST {
+            tokio::time::sleep(EVERY).await;
+
+            let mut asked = self.state.lock().possible_informants();
+            asked.retain(|node| !informants.contains(node));
+            for node in asked {
+                if self.ask_seen_version(replica, node).await.is_ok() {
+                    informants.insert(node);
+                }
+            }
+        }
+        std::future::pending().await
     }
 
     async fn probe_members(&self, replica: &Replica) {
@@ -305,13 +340,18 @@ impl PeerProber {
         let mut responding = self.state.lock().members.clone();
         responding.retain(|node| self.answered_within(*node, VALID));
 
-        let ask = |node| replica.call(node, peer_protocol::encode(&Request::SeenVersion), PATIENCE);
-        let answers = futures::future::join_all(responding.into_iter().map(ask)).await;
-        for answer in answers.into_iter().flatten() {
-            if let Some(Response::SeenVersion(version)) = peer_protocol::decode(&answer) {
-                self.state.lock().versions.note_seen(version);
-            }
+        let ask = |node| self.ask_seen_version(replica, node);
+        futures::future::join_all(responding.into_iter().map(ask)).await;
+    }
+
+    async fn ask_seen_version(&self, replica: &Replica, node: NodeId) -> Result<(), CallError> {
+        let request = peer_protocol::encode(&Request::SeenVersion);
+        let answer = replica.call(node, request, PATIENCE).await?;
+
+        if let Some(Response::SeenVersion(version)) = peer_protocol::decode(&answer) {
+            self.state.lock().versions.note_seen(version);
         }
+        Ok(())
     }
 
     fn clocks(&self) -> Clocks {
