@@ -242,8 +242,11 @@ fn gate_a_voter_that_joined_later_moves_and_leads() {
     let peer = cluster.relocate(3);
     cluster.spawn(3);
     epoch(&cluster, &[1, 2], 1);
-    cluster.status_shows(3, &["Node 3 is stuck at entry", "gridseal member address --id 3"]);
+    cluster.status_shows(0, &["node 3 only dials out"]);
     member(&cluster, &["address", "--id", "3", "--peer", &peer]);
+    eventually("the others dial its new address", SOON, || {
+        (!cluster.status_shows(0, &[]).contains("only dials out")).then_some(())
+    });
     leads_from_there(&cluster, 2);
     // By the cluster file, as a founder does.
     cluster.ids().into_iter().for_each(|id| cluster.kill9(id));

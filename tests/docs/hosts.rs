@@ -34,9 +34,14 @@ pub(super) fn on_one_machine(page: &Page) -> Page {
         .and_then(|port| port.parse().ok())
         .expect("a port");
     let [high, low] = port.to_be_bytes();
+    translate(page, "", |_, number| format!("127.{high}.{low}.{number}"))
+}
+
+/// Like [`on_one_machine`], with `setup` run first. `address` gives what stands for a host's DNS name, from its name and its number.
+pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) -> String) -> Page {
     // The files that the hosts send each other are in the folder above theirs.
     let sent = Regex::new(r" (\w+\.card|(?:recovery|generation|bill\.proof)\.json)").expect("an expression");
-    let (mut text, mut all) = (format!("```sh drill\n{HELPERS}```\n"), Vec::new());
+    let (mut text, mut all) = (format!("```sh drill\n{HELPERS}{setup}```\n"), Vec::new());
     for block in page.blocks().iter().filter(|block| block.note == "drill") {
         let (mut script, mut hosts) = (String::new(), Vec::new());
         if block.body.contains("member remove --id 3") {
@@ -56,7 +61,7 @@ pub(super) fn on_one_machine(page: &Page) -> Page {
                 let party = host.trim_end_matches('2');
                 let command = sent
                     .replace_all(line, " ../$1")
-                    .replace(&format!("{host}.example"), &format!("127.{high}.{low}.{number}"))
+                    .replace(&format!("{host}.example"), &address(host, number))
                     .replace("FINGERPRINT", "$(fingerprint)")
                     .replace("SAFE_COPY", "../grid/data")
                     .replace("FROM_MEMBER", "../factory")

@@ -19,6 +19,8 @@ mod command;
 mod expected;
 mod hosts;
 mod page;
+#[cfg(target_os = "linux")]
+mod routers;
 mod shell;
 mod toml_examples;
 
@@ -145,7 +147,8 @@ fn three_parties_get_from_nothing_to_a_verified_bill() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
-    let mut guide = hosts::on_one_machine(&Page::read("docs/guides/hosts.md"));
+    let (reachable, _) = Page::read("docs/guides/hosts.md").split_at(routers::HEADING);
+    let mut guide = hosts::on_one_machine(&reachable);
     // The other guide continues with one folder for each party, in which the grid operator has its new host.
     guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
     let parties = Page::read("docs/guides/parties.md")

@@ -4,6 +4,7 @@ mod audit;
 mod clients;
 mod community_page;
 mod consent;
+mod dial_out;
 mod founding;
 mod host_files;
 mod hosts;

@@ -2,7 +2,6 @@
 //!
 //! The signature would make a forged set trusted even if the ledger refused it, so no single node decides what is signed.
 
-use std::path::Path;
 use std::time::Duration;
 
 use protocol::request;
@@ -10,8 +9,9 @@ use protocol::response::node::cluster::Unlinked;
 use serde_json::json;
 
 use super::Failure;
+use super::support::admin::{self, AdminOptions};
+use super::support::client;
 use super::support::poll::Poll;
-use super::support::{admin, client};
 use server::client::Client;
 use server::keys::identity::key_x;
 use server::outln;
@@ -20,18 +20,18 @@ use server::outln;
 const PATIENCE: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Waits until more than half of the nodes report the same sets.
-async fn unlinked(client: &Client) -> Result<Unlinked, Failure> {
+/// Waits until more than half of `node_count` nodes report the same sets.
+async fn unlinked(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
     let poll = Poll::new(POLL_INTERVAL, PATIENCE);
     loop {
-        let report = majority_report(client).await;
+        let report = majority_report(client, node_count).await;
         if !matches!(report, Err(Failure::Unavailable(_))) || !poll.again().await {
             return report;
         }
     }
 }
 
-async fn majority_report(client: &Client) -> Result<Unlinked, Failure> {
+async fn majority_report(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
     let (mut reports, mut last_error) = (Vec::new(), String::new());
     for response in client.fetch_all(&request::cluster::Unlinked::new()).await? {
         match response {
@@ -39,28 +39,32 @@ async fn majority_report(client: &Client) -> Result<Unlinked, Failure> {
             Err(why) => last_error = format!(" ({why})"),
         }
     }
-    let agreed =
-        |report: &&Unlinked| 2 * reports.iter().filter(|other| other == report).count() > client.len();
+    let agreed = |report: &&Unlinked| 2 * reports.iter().filter(|other| other == report).count() > node_count;
     reports.iter().find(agreed).cloned().ok_or_else(|| {
         Failure::Unavailable(format!(
-            "more than half of the {} nodes must report the same voters{last_error}; try again, or name the nodes you trust with --node",
-            client.len()
+            "more than half of the {node_count} nodes must report the same voters{last_error}; try again, or name the nodes you trust with --node"
         ))
     })
 }
 
-pub(super) async fn run(client: &Client, data: &Path, as_json: bool) -> Result<(), Failure> {
-    let Unlinked { voters: sets, admins } = unlinked(client).await?;
+pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), Failure> {
+    let node_count = options.node_count()?;
+    let Unlinked { voters: sets, admins } = unlinked(client, node_count).await?;
     for voters in &sets {
         let (voters, admins) = (voters.clone(), admins.clone());
-        admin::submit(client, data, ledger::Action::Endorse { voters, admins }).await?;
+        admin::submit(
+            client,
+            &options.data(),
+            ledger::Action::Endorse { voters, admins },
+        )
+        .await?;
     }
     let left = if sets.is_empty() {
         0
     } else {
-        unlinked(client).await?.voters.len()
+        unlinked(client, node_count).await?.voters.len()
     };
-    if as_json {
+    if options.json {
         return client::print(
             &json!({"endorsed": sets, "admins": admins, "unlinked": left}),
             false,

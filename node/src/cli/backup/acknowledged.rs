@@ -14,7 +14,7 @@ use raft::FileDisk;
 use raft::offline::{self, Image};
 use tokio::time::timeout;
 
-use crate::cli::support::local_nodes;
+use crate::cli::support::{dial_out, local_nodes};
 use server::base::config::Cluster;
 use server::client::Client;
 use server::cluster::recovery;
@@ -52,10 +52,10 @@ impl Acknowledged {
                     .generation
                     .is_some_and(|generation| generation.id.0 == lineage.id())
         };
-        let asked = cluster
-            .nodes
+        let apis = dial_out::callable_apis(cluster);
+        let asked = apis
             .iter()
-            .map(|node| Box::pin(async { status_after_read(&node.api).await.filter(is_ours).ok_or(()) }));
+            .map(|api| Box::pin(async { status_after_read(api).await.filter(is_ours).ok_or(()) }));
         let Ok(Ok((confirmed, _))) = timeout(PATIENCE, select_ok(asked)).await else {
             return Err(format!(
                 "no majority of the nodes of {} answers for generation {}",

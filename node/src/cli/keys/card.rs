@@ -10,7 +10,7 @@ use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
 use crate::cli::support::program_name::as_called;
-use crate::cli::support::{cards, cluster_file};
+use crate::cli::support::{cards, cluster_file, dial_out};
 use server::base::config::{Cluster, Tls};
 use server::base::seams::{Clock as _, SystemClock};
 use server::keys::identity::card::{Card, Founders, SignedCard};
@@ -24,15 +24,19 @@ pub(super) struct MakeCard {
     #[arg(long)]
     name: String,
     /// Your host's DNS name or IP address. The node then serves HTTPS, with a certificate that is in the card and lasts two years.
-    #[arg(long, required_unless_present_any = ["api", "peer"], conflicts_with_all = ["api", "peer"], value_parser = host)]
+    #[arg(long, required_unless_present_any = ["api", "peer", "dial_out"], conflicts_with_all = ["api", "peer"], value_parser = host)]
     host: Option<String>,
-    /// With --host: the port for clients.
+    /// Instead of --host, if other hosts can't connect to yours, as behind a home router. Your node then opens all of its connections
+    /// itself, and serves HTTPS only to this host. At least one other party needs --host.
+    #[arg(long, conflicts_with_all = ["host", "api", "peer"])]
+    dial_out: bool,
+    /// With --host or --dial-out: the port for clients.
     #[arg(long, value_name = "PORT", default_value_t = 3000, conflicts_with = "api")]
     api_port: u16,
-    /// With --host: the port for the other nodes.
+    /// With --host or --dial-out: the port for the other nodes.
     #[arg(long, value_name = "PORT", default_value_t = 4000, conflicts_with = "api")]
     peer_port: u16,
-    /// With --host: replace the certificate and its key. A running node switches to them at once.
+    /// With --host or --dial-out: replace the certificate and its key. A running node switches to them at once.
     #[arg(long, conflicts_with = "api")]
     renew: bool,
     /// Instead of --host, for a card without a certificate: where clients reach your node.
@@ -71,10 +75,15 @@ impl MakeCard {
         [vec![self.data.clone()], renewed.unwrap_or_default()].concat()
     }
 
+    /// Whether the card carries a certificate.
+    fn is_certified(&self) -> bool {
+        self.host.is_some() || self.dial_out
+    }
+
     pub(super) fn run(self) -> Result<(), Failure> {
         let data = &self.data;
         let is_member = identity::genesis_path(data).exists();
-        if is_member && (self.host.is_none() || !identity::load_genesis(data)?.is_joint()) {
+        if is_member && (!self.is_certified() || !identity::load_genesis(data)?.is_joint()) {
             return Err(at(data)(
                 "already belongs to a cluster; name a new directory with --data",
             ));
@@ -84,15 +93,19 @@ impl MakeCard {
                 format!("https://{host}:{}", self.api_port),
                 format!("{host}:{}", self.peer_port),
             ),
+            None if self.dial_out => (
+                format!("https://{}:{}", dial_out::api_host(&self.name), self.api_port),
+                format!("{}:{}", dial_out::peer_host(&self.name), self.peer_port),
+            ),
             None => self.api.clone().zip(self.peer.clone()).unwrap_or_default(),
         };
         // Check the arguments first, so that invalid ones leave no key files behind.
         self.check(&api, &peer)?;
         let (mut certificate, mut new) = (None, None);
-        if self.host.is_some() && !self.renew {
+        if self.is_certified() && !self.renew {
             certificate = HostCertificate::load(data, &api).map_err(Failure::Usage)?;
         }
-        if self.host.is_some() && certificate.is_none() {
+        if self.is_certified() && certificate.is_none() {
             if is_member && !self.renew {
                 return Err(at(data)(
                     "belongs to a cluster, and has no certificate for this host. Add --renew to give its node one, or name a new directory \
@@ -174,11 +187,13 @@ impl MakeCard {
     fn check(&self, api: &str, peer: &str) -> Result<(), Failure> {
         let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
         let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?).map_err(Failure::Usage)?;
-        let [first, second] = match self.host {
-            Some(_) => ["--api-port", "--peer-port"],
-            None => ["--api", "--peer"],
+        let [first, second] = if self.is_certified() {
+            ["--api-port", "--peer-port"]
+        } else {
+            ["--api", "--peer"]
         };
-        if server::base::config::split_scheme(api).1 == peer {
+        let shares_port = self.is_certified() && self.api_port == self.peer_port;
+        if shares_port || server::base::config::split_scheme(api).1 == peer {
             return Err(Failure::Usage(format!(
                 "{first} and {second} need different ports"
             )));
@@ -201,9 +216,25 @@ impl MakeCard {
                 "gives your node a certificate of your own. Renew that one, or first delete https_cert and https_key",
             ));
         }
-        files.put(own.id, signed, "")?;
-        let mut steps = format!(
-            "Their commands reach your node again once they have run: gridseal member add CARD --id {}",
+
+        let listening = files.put_own(own.id, signed, "")?;
+        let renewed = files.cluster()?;
+        dial_out::check_change(&cluster, &renewed)?;
+
+        let mut steps = String::new();
+        if let Some(notice) = listening {
+            steps += &format!("{notice}\n");
+        }
+        if let Some(warning) = dial_out::warning(&renewed) {
+            steps += &format!("warning: {warning}.\n");
+        }
+        let effect = if self.dial_out {
+            "Their files are up to date"
+        } else {
+            "Their commands reach your node again"
+        };
+        steps += &format!(
+            "{effect} once they have run: gridseal member add CARD --id {}",
             own.id
         );
         if (&own.api, &own.peer) != (&signed.card.api, &signed.card.peer) {

@@ -9,7 +9,7 @@ use ledger::{Genesis, NodeId};
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::program_name::as_called;
-use crate::cli::support::{cards, fixed_settings};
+use crate::cli::support::{cards, dial_out, fixed_settings};
 use crate::cli::{ClusterPaths, Failure, table};
 use server::base::config::Cluster;
 use server::keys::identity::card::{Card, Founders, SignedCard};
@@ -148,6 +148,9 @@ impl MakeGenesis {
             errln!("{notice}");
         }
         report(&founders, &genesis, own.map(|(id, _)| id));
+        if let Some(warning) = dial_out::warning(&files.cluster()?) {
+            errln!("warning: {warning}.");
+        }
         Ok(())
     }
 }

@@ -14,7 +14,7 @@ use crate::cli::support::admin::{self, AdminOptions};
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::program_name::as_called;
-use crate::cli::support::{cards, client, leader};
+use crate::cli::support::{cards, client, dial_out, leader};
 use crate::cli::{Failure, text};
 use protocol::request::cluster;
 use protocol::response::books::write::Pending;
@@ -171,7 +171,14 @@ fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure
         )));
     }
     let is_founder = genesis.nodes.iter().any(|(founder, _)| *founder == id);
-    files.put(id, signed, if is_founder { "" } else { "genesis = false\n" })?;
+    let lines = if is_founder { "" } else { "genesis = false\n" };
+    if cards::local_ids(&options.data()).contains(&id) {
+        files.put_own(id, signed, lines)?;
+    } else {
+        files.put(id, signed, lines)?;
+    }
+    dial_out::check_change(&listed, &files.cluster()?)?;
+
     cards::warn_of_addresses(signed, others());
     Ok(())
 }

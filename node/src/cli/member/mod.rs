@@ -17,16 +17,17 @@ use protocol::Call as _;
 use protocol::request::cluster;
 use protocol::response::node::cluster::Obeyed;
 use protocol::response::node::status::Status;
+use serde::Deserialize as _;
 use serde_json::json;
 
 use super::support::member_files::{self, MemberFiles};
 use super::support::poll::Poll;
 use super::support::program_name::as_called;
 use super::support::wait_notice::WaitNotice;
-use super::support::{admin, cards, client, leader};
+use super::support::{admin, cards, client, dial_out, leader};
 use super::{Failure, table};
 use server::backend::ChangeRefusal;
-use server::base::config::check_address;
+use server::base::config::{Cluster, check_address};
 use server::keys::identity::{self, key_x, parse_key_x};
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use server::{errln, outln};
@@ -174,7 +175,7 @@ impl Member {
             Action::List => return list(&client, self.options.json).await,
             Action::Endorse => {
                 leader::wait(&client).await?;
-                return super::endorse::run(&client, &self.options.data(), self.options.json).await;
+                return super::endorse::run(&client, &self.options).await;
             }
             Action::Lead { id } => return lead(&client, &self.options.data(), id, self.options.json).await,
             Action::Snapshot { id } => {
@@ -227,6 +228,7 @@ impl Member {
                         outln!("node {id} is not a member, and your files no longer list it");
                         return Ok(());
                     }
+                    dial_out::check_change(&Cluster::read(&self.options.cluster_file())?, &files.cluster()?)?;
                 }
                 let done = match shortened {
                     Some(_) => {
@@ -391,7 +393,12 @@ async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, F
 /// Transfers leadership to `id`, and succeeds once a majority has confirmed that it leads. A retry is safe, because it first checks
 /// which node leads by then.
 async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
-    let mut status = leader::wait(client).await?.status;
+    let view = leader::wait(client).await?;
+    if view.status.leader != Some(id) {
+        check_links_of_successor(client, &view, id).await?;
+    }
+
+    let mut status = view.status;
     let mut attempts = 0;
     while let Some(current) = status.leader.filter(|leader| *leader != id) {
         let term = status.term;
@@ -418,16 +425,46 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
     Ok(())
 }
 
+/// Refuses a successor that would cut a working voter off, because both only dial out. It would soon hand the leadership back.
+async fn check_links_of_successor(client: &Client, view: &leader::View, id: u64) -> Result<(), Failure> {
+    let dial_outs = dial_out::ask(client, 0..client.len()).await;
+    let Some(Some(body)) = dial_outs.get(&id) else {
+        return Ok(());
+    };
+    let Ok(successor) = Status::deserialize(body) else {
+        return Ok(());
+    };
+
+    for voter in &view.status.voters {
+        let is_working = matches!(dial_outs.get(voter), Some(Some(_)));
+        let is_unlinked = successor
+            .member(*voter)
+            .is_some_and(|member| member.unreachable.is_some());
+        if is_working && is_unlinked {
+            return Err(Failure::Refused(format!(
+                "nodes {id} and {voter} only dial out, so they have no link with each other; choose a node that accepts connections"
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// Finds node `id` among the client's addresses.
 async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
     let poll = Poll::new(PAUSE, RESPONSE);
     loop {
         let views = leader::views(client).await?;
         let all_responded = views.iter().all(Result::is_ok);
+        let responding = Vec::from_iter(views.iter().flatten().map(|view| view.position));
         if let Some(view) = views.into_iter().flatten().find(|view| view.status.node == id) {
             return Ok(view);
         }
         if all_responded || !poll.again().await {
+            if let Some(Some(_)) = dial_out::ask(client, responding).await.get(&id) {
+                return Err(Failure::Usage(format!(
+                    "this command must reach node {id}, which only dials out; run it on that node's host"
+                )));
+            }
             return Err(Failure::Unavailable(format!("node {id} did not respond")));
         }
     }

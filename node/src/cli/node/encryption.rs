@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ed25519_dalek::SigningKey;
+use gridseal_client::address::is_dial_out;
 use tokio::sync::watch;
 
 use crate::cli::Failure;
@@ -90,7 +91,7 @@ fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
 
     // An operator who chose `[::]` may have a proxy on another host, at the same port.
     let is_default = files.has_direct_listeners(member.id) && member.bind_api == all_addresses(&member.api);
-    is_default || member.bind_api == authority
+    is_default || member.bind_api == authority || is_dial_out(&member.api)
 }
 
 /// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy may terminate TLS.

@@ -11,6 +11,7 @@ use std::time::Duration;
 use clap::Args;
 use futures::future::join_all;
 use gridseal_client::Client;
+use gridseal_client::address::is_dial_out;
 use ledger::{Genesis, NodeId, PublicKey};
 use protocol::request::cluster;
 use protocol::response::node::status::{Status, TimingSettings};
@@ -84,8 +85,9 @@ impl Join {
             // Cards without a certificate rely on the CA that this file names.
             cluster_file::find(Some(cluster_path(place)))?;
         }
-        let genesis = fetch_genesis(&others, fingerprint).await?;
-        let statuses = ask_founders(&others, &genesis).await?;
+        let reachable = reachable(&others)?;
+        let genesis = fetch_genesis(&reachable, fingerprint).await?;
+        let statuses = ask_founders(&reachable, &genesis).await?;
         // From here on only the files count, so that the running node can stop trusting a removed member.
         gridseal_client::trust(Path::new(TRUST_SOURCE), Vec::new()).map_err(Failure::Usage)?;
         let mut members = BTreeMap::new();
@@ -175,6 +177,18 @@ impl Join {
     }
 }
 
+/// The cards whose nodes can be asked.
+fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Failure> {
+    let signed = cards.iter().map(|(_, signed)| signed);
+    let reachable = Vec::from_iter(signed.filter(|signed| !is_dial_out(&signed.card.api)));
+    if reachable.is_empty() {
+        return Err(Failure::Usage(
+            "--join: the nodes of these cards only dial out; include the card of a node that accepts connections".to_owned(),
+        ));
+    }
+    Ok(reachable)
+}
+
 /// A client of these cards' nodes, which trusts no other card's certificate.
 async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
     let certificates = cards
@@ -187,8 +201,8 @@ async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
 }
 
 /// The genesis with this fingerprint, from any node that has it.
-async fn fetch_genesis(cards: &[CardFile], fingerprint: [u8; 32]) -> Result<Genesis, Failure> {
-    let client = connect(&Vec::from_iter(cards.iter().map(|(_, signed)| signed))).await?;
+async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<Genesis, Failure> {
+    let client = connect(cards).await?;
     let (mut differs, mut errors) = (false, Vec::new());
     for response in client.fetch_local_all(&cluster::Genesis::new()).await? {
         let parse = |genesis| identity::parse_genesis(&json!(genesis).to_string());
@@ -213,15 +227,16 @@ async fn fetch_genesis(cards: &[CardFile], fingerprint: [u8; 32]) -> Result<Gene
 }
 
 /// The up-to-date statuses of the nodes whose cards are signed with a founder's key.
-async fn ask_founders(cards: &[CardFile], genesis: &Genesis) -> Result<Vec<Status>, Failure> {
+async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<Status>, Failure> {
     let is_founders = |signed: &&SignedCard| {
         genesis.admins.contains(&signed.card.admin_key)
             || genesis.nodes.iter().any(|(_, key)| *key == signed.card.node_key)
     };
-    let founders = Vec::from_iter(cards.iter().map(|(_, signed)| signed).filter(is_founders));
+    let founders = Vec::from_iter(cards.iter().copied().filter(is_founders));
     if founders.is_empty() {
         return Err(Failure::Refused(
-            "none of these cards is signed with a key of the genesis, so the fingerprint doesn't vouch for them; include a founder's card"
+            "none of these cards is signed with a key of the genesis, so the fingerprint doesn't vouch for them; include a founder's card \
+             whose node accepts connections"
                 .to_owned(),
         ));
     }

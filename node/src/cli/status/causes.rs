@@ -1,6 +1,7 @@
-//! Known causes of broken links: injected faults, and nodes of another cluster. They are reported in place of their symptoms, whose
-//! remedies would send the user to the network.
+//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out. They are reported in place of
+//! their symptoms, whose remedies would send the user to the network.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gridseal_client::{ApiRequest, Client};
@@ -25,6 +26,8 @@ pub(super) struct Causes {
     usual: Option<(NodeId, ClusterId)>,
     /// The nodes of other clusters.
     foreign: Vec<(NodeId, ClusterId)>,
+    /// The nodes that only dial out.
+    pub(super) dial_outs: BTreeSet<NodeId>,
 }
 
 /// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its file.
@@ -53,6 +56,7 @@ impl Causes {
             faults: None,
             usual,
             foreign: foreign.collect(),
+            dial_outs: BTreeSet::new(),
         }
     }
 
@@ -70,6 +74,11 @@ impl Causes {
 
     pub(super) fn is_foreign(&self, status: &Status) -> bool {
         cluster_of(status).is_some_and(|cluster| self.foreign.contains(&(status.node, cluster)))
+    }
+
+    /// Whether two nodes are expected to have no link, which is no fault.
+    pub(super) fn both_dial_out(&self, one: NodeId, other: NodeId) -> bool {
+        self.dial_outs.contains(&one) && self.dial_outs.contains(&other)
     }
 
     /// Whether a cause breaks the link between two nodes.

@@ -3,6 +3,7 @@
 use billing::money::decimal;
 use protocol::response::node::status::{Actors, Status};
 
+use super::causes::Causes;
 use super::links;
 use crate::cli::table;
 
@@ -59,7 +60,7 @@ pub(super) fn short_row(cells: [&str; 3]) -> Vec<String> {
     row
 }
 
-pub(super) fn row(address: &str, status: &Status) -> Vec<String> {
+pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String> {
     let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     let alarms = match status.alarms.len() {
         0 => "none".to_owned(),
@@ -92,7 +93,7 @@ pub(super) fn row(address: &str, status: &Status) -> Vec<String> {
         or_dash(signatures),
         alarms,
         or_dash(free_bytes.map(gigabytes)),
-        links::round_trips(status),
+        links::round_trips(status, causes),
         or_dash(status.actors.map(actors)),
     ]
 }

@@ -11,7 +11,11 @@ use crate::cli::Failure;
 const MANY_ELECTIONS: usize = 3;
 
 /// The broken links to the members that `among` selects, as source, target and reason. That includes members that no cluster file lists.
-fn unreachable<'a>(statuses: &[&'a Status], among: fn(&Status) -> &[u64]) -> Vec<(u64, u64, &'a str)> {
+fn unreachable<'a>(
+    statuses: &[&'a Status],
+    causes: &Causes,
+    among: fn(&Status) -> &[u64],
+) -> Vec<(u64, u64, &'a str)> {
     let mut links = Vec::new();
     for status in statuses.iter().copied().filter(|status| !status.removed) {
         let members = status
@@ -23,6 +27,7 @@ fn unreachable<'a>(statuses: &[&'a Status], among: fn(&Status) -> &[u64]) -> Vec
             members.filter_map(|member| Some((status.node, member.node, member.unreachable.as_deref()?))),
         );
     }
+    links.retain(|(from, to, _)| !causes.both_dial_out(*from, *to));
     links.retain(|(from, to, _)| !unknown_keys::separate([*from, *to], statuses));
     links
 }
@@ -41,7 +46,7 @@ pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
             &remedy,
         )
     };
-    unreachable(statuses, |status| &status.voters)
+    unreachable(statuses, causes, |status| &status.voters)
         .into_iter()
         .filter(|(from, to, _)| !causes.separates(*from, *to))
         .map(problem)
@@ -49,21 +54,21 @@ pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
 }
 
 /// Formats the round-trip times to the other members, as in `2: 31 ms, 3: down`.
-pub(super) fn round_trips(status: &Status) -> String {
-    let links = status
-        .members
-        .iter()
-        .flatten()
-        .filter_map(|member| match member.unreachable.is_some() {
-            true => Some(format!("{}: down", member.node)),
-            false => Some(format!("{}: {} ms", member.node, member.round_trip_ms?)),
-        });
+pub(super) fn round_trips(status: &Status, causes: &Causes) -> String {
+    let members = status.members.iter().flatten();
+    let links = members.filter_map(|member| match member.unreachable {
+        Some(_) if causes.both_dial_out(status.node, member.node) => {
+            Some(format!("{}: no link", member.node))
+        }
+        Some(_) => Some(format!("{}: down", member.node)),
+        None => Some(format!("{}: {} ms", member.node, member.round_trip_ms?)),
+    });
     links.collect::<Vec<_>>().join(", ")
 }
 
 /// Notes on learners and elections, which don't change the exit code.
-pub(super) fn notes(statuses: &[&Status]) -> Vec<String> {
-    let learners = unreachable(statuses, |status| &status.learners).into_iter();
+pub(super) fn notes(statuses: &[&Status], causes: &Causes) -> Vec<String> {
+    let learners = unreachable(statuses, causes, |status| &status.learners).into_iter();
     let learners =
         learners.map(|(from, to, why)| format!("node {from} can't reach node {to}, a learner ({why})"));
     learners.chain(elections(statuses)).collect()
@@ -120,7 +125,10 @@ mod tests {
     #[test]
     fn an_unreachable_voter_is_a_problem_and_a_learner_a_note() {
         let status = status(0, 31);
-        assert_eq!(round_trips(&status), "2: 31 ms, 4: down, 5: down");
+        assert_eq!(
+            round_trips(&status, &Causes::default()),
+            "2: 31 ms, 4: down, 5: down"
+        );
         assert!(
             matches!(&problems(&[&status], &Causes::default())[..], [only] if only.text.starts_with("Node 1 can't reach node 4, a voter (x): start"))
         );
@@ -132,7 +140,24 @@ mod tests {
             .text
             .contains("both run")
         );
-        assert_eq!(notes(&[&status]), ["node 1 can't reach node 5, a learner (y)"]);
+        assert_eq!(
+            notes(&[&status], &Causes::default()),
+            ["node 1 can't reach node 5, a learner (y)"]
+        );
+    }
+
+    #[test]
+    fn a_missing_link_is_expected_only_if_both_of_its_nodes_dial_out() {
+        let status = status(0, 31);
+        let mut causes = Causes::default();
+
+        causes.dial_outs.extend([4, 5]);
+        assert_eq!(problems(&[&status], &causes).len(), 1);
+        assert_eq!(notes(&[&status], &causes).len(), 1);
+
+        causes.dial_outs.insert(1);
+        assert!(problems(&[&status], &causes).is_empty() && notes(&[&status], &causes).is_empty());
+        assert_eq!(round_trips(&status, &causes), "2: 31 ms, 4: no link, 5: no link");
     }
 
     #[test]

@@ -7,20 +7,24 @@ mod links;
 mod problems;
 mod unknown_keys;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use gridseal_client::address::is_dial_out;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::request::cluster;
+use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status as NodeStatus;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use self::causes::Causes;
 use self::problems::Problem;
 use super::support::poll::Poll;
-use super::support::{certificate, client, cluster_file, leader};
+use super::support::{certificate, client, cluster_file, dial_out, leader};
 use super::{Failure, text};
 use server::base::config::split_scheme;
 use server::outln;
@@ -35,6 +39,8 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what its actors recomputed.
+///
+/// The status of a node that only dials out comes through a node that has a link with it.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, a missing gateway key, an
 /// overdue epoch, blocks that former voters left uncertified, or a wrong clock or ledger time;
@@ -55,22 +61,36 @@ pub(super) struct Status {
     credentials: client::Credentials,
 }
 
+/// The nodes to report on.
+struct Targets {
+    /// Their ids. A node that doesn't respond can be identified only through a cluster file, so --node gives none.
+    listed: Vec<u64>,
+    addresses: Vec<String>,
+    /// The addresses that this host can call.
+    callable: Vec<String>,
+}
+
 /// One node's response.
 struct Report {
     address: String,
+    /// The node's position in the client, unless the response came through another node.
+    position: Option<usize>,
     /// The body of a successful response. `--json` prints it unchanged, including fields that this build doesn't know.
     body: Option<Value>,
     /// The decoded body, or why there is none.
     status: Result<NodeStatus, String>,
+    /// Why the node's own API gave no response, if it was called and the response then came through another node.
+    direct_failure: Option<String>,
     /// Whether the node belongs to another cluster than most, so that nothing in its status can be compared.
     is_foreign: bool,
 }
 
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let (listed, nodes) = self.nodes().await?;
-        let client = self.credentials.client(nodes, PATIENCE)?;
-        let (reports, causes, leadership) = survey(&client).await?;
+        let targets = self.targets().await?;
+        let client = self.credentials.client(targets.callable.clone(), PATIENCE)?;
+        let (reports, causes, leadership) = survey(&client, &targets).await?;
+        let listed = targets.listed;
         let statuses = statuses(&reports);
         let cut_off = causes.cut_off(&statuses);
         let stuck = stuck(&client, &reports, &cut_off).await;
@@ -100,7 +120,7 @@ impl Status {
             let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
             client::print(&Value::Array(list), false)?;
         } else {
-            let mut rows: Vec<_> = reports.iter().map(Report::row).collect();
+            let mut rows: Vec<_> = reports.iter().map(|report| report.row(&causes)).collect();
             for (row, node) in rows.iter_mut().zip(&listed).filter(|(row, _)| row[0] == "?") {
                 row[0] = node.to_string();
             }
@@ -125,7 +145,12 @@ impl Status {
                 outln!("{}", problem.text);
             }
             let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
-            for note in awaited.into_iter().chain(notes(&statuses, &causes)) {
+            let detours = reports.iter().filter_map(Report::detour);
+            for note in awaited
+                .into_iter()
+                .chain(notes(&statuses, &causes))
+                .chain(detours)
+            {
                 outln!("Note: {}.", text::printable(&note));
             }
             if let Some(newer) = problems::newer_rules(&statuses) {
@@ -138,20 +163,64 @@ impl Status {
         }
     }
 
-    /// The nodes' ids and addresses. A node that doesn't respond can be identified only through a cluster file, so --node gives no ids.
-    async fn nodes(&self) -> Result<(Vec<u64>, Vec<String>), Failure> {
-        let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
+    async fn targets(&self) -> Result<Targets, Failure> {
+        let callable = client::addresses(&self.node, self.cluster.as_deref())?;
         if !self.node.is_empty() {
-            return Ok((Vec::new(), addresses));
+            return Ok(Targets::callable(Vec::new(), callable));
         }
+
         let cluster = cluster_file::for_calls(self.cluster.as_deref())?;
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         if cluster.is_shipped()
-            && let Some(all) = nodes_beyond(&Client::new(addresses.clone(), PATIENCE), &ids).await
+            && let Some((ids, addresses)) = nodes_beyond(&Client::new(callable.clone(), PATIENCE), &ids).await
         {
-            return Ok(all);
+            return Ok(Targets::callable(ids, addresses));
         }
-        Ok((ids, addresses))
+
+        let mut targets = Targets::callable(ids, callable);
+        if cluster.nodes.iter().any(|node| is_dial_out(&node.api)) {
+            targets.addresses = cluster.nodes.into_iter().map(|node| node.api).collect();
+        }
+        Ok(targets)
+    }
+}
+
+impl Targets {
+    fn callable(listed: Vec<u64>, addresses: Vec<String>) -> Targets {
+        Targets {
+            listed,
+            callable: addresses.clone(),
+            addresses,
+        }
+    }
+
+    /// Asks each node for its status, directly or through the others. Also returns the nodes that only dial out.
+    async fn ask(&self, client: &Client) -> Result<(Vec<Report>, BTreeSet<u64>), Failure> {
+        let request = ApiRequest::of(&cluster::Status::new()).local();
+        let responses = client.request_all(&request).await?;
+        let responding = (0..responses.len()).filter(|position| responses[*position].is_ok());
+        let dial_outs = dial_out::ask(client, responding).await;
+
+        let mut reports = Vec::new();
+        for (place, address) in self.addresses.iter().enumerate() {
+            let position = self.callable.iter().position(|callable| callable == address);
+            let response = match position {
+                Some(position) => responses[position].clone(),
+                None => Err(format!(
+                    "{address}: it only dials out, and no responding node has a link with it"
+                )),
+            };
+            let relayed = self
+                .listed
+                .get(place)
+                .and_then(|node| dial_outs.get(node)?.as_ref());
+            reports.push(match relayed {
+                Some(body) if position.is_none() => Report::relayed(address, body, None),
+                Some(body) if response.is_err() => Report::relayed(address, body, response.err()),
+                _ => Report::new(address, position, response),
+            });
+        }
+        Ok((reports, dial_outs.into_keys().collect()))
     }
 }
 
@@ -182,17 +251,12 @@ fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
 /// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken links, and the problems with
 /// the leader. It retries for a few seconds while there are such problems, or broken links although all nodes respond, because a node
 /// may just have started.
-async fn survey(client: &Client) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
+async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
     let poll = Poll::new(4 * PAUSE, REPROBE);
     loop {
-        let responses = client
-            .request_all(&ApiRequest::of(&cluster::Status::new()).local())
-            .await?;
-        let reports = responses.into_iter().enumerate();
-        let mut reports: Vec<Report> = reports
-            .map(|(node, response)| Report::new(client.address(node), response))
-            .collect();
+        let (mut reports, dial_outs) = targets.ask(client).await?;
         let mut causes = Causes::of(&statuses(&reports));
+        causes.dial_outs = dial_outs;
         for report in &mut reports {
             report.is_foreign = report
                 .status
@@ -223,8 +287,7 @@ async fn survey(client: &Client) -> Result<(Vec<Report>, Causes, Vec<Problem>), 
 async fn confirmed_leader(client: &Client, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
     let statuses = reports
         .iter()
-        .enumerate()
-        .filter_map(|(position, report)| Some((position, report.own_status()?)))
+        .filter_map(|report| Some((report.position?, report.own_status()?)))
         .filter(|(_, status)| !cut_off.contains(&status.node));
     let (position, best) = statuses.max_by_key(|(_, status)| leader::rank(status))?;
     leader::confirm(client, position, best).await?.status.leader
@@ -246,7 +309,7 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
         .flat_map(|status| &status.notices)
         .cloned()
         .collect();
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     notes.retain(|note| seen.insert(note.clone()));
     // The reason for refusing values is already listed as a problem.
     notes.retain(|note| {
@@ -255,7 +318,12 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
             .all(|status| status.refusing_values.as_ref() != Some(note))
     });
     notes.extend(causes.notes());
-    notes.extend(links::notes(statuses));
+    match Vec::from_iter(causes.dial_outs.iter().copied())[..] {
+        [] => {}
+        [node] => notes.push(format!("node {node} only dials out")),
+        ref nodes => notes.push(format!("{} only dial out", named(nodes))),
+    }
+    notes.extend(links::notes(statuses, causes));
     if statuses.iter().any(|status| status.unendorsed > Some(0)) {
         let note = "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
                     the admins run `gridseal member endorse`";
@@ -268,14 +336,15 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
 async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
     let statuses = || reports.iter().map(Report::own_status);
     let committed = statuses().flatten().map(|status| status.committed).max();
-    let watched = statuses().enumerate().map(|(place, first)| async move {
+    let watched = reports.iter().map(|report| async move {
+        let first = report.own_status();
         let first = first.filter(|first| Some(first.applied) < committed && !first.removed)?;
         let progress = async {
             // The timeout below ends the loop, and also interrupts a request that hangs.
             let poll = Poll::new(PAUSE, Duration::MAX);
             while poll.again().await {
-                let now = client.fetch_local_from(place, &cluster::Status::new()).await;
-                if now.is_ok_and(|now| now.applied > first.applied) {
+                let now = ask_again(client, reports, report).await;
+                if now.is_some_and(|now| now.applied > first.applied) {
                     return;
                 }
             }
@@ -287,6 +356,21 @@ async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64>
         .into_iter()
         .flatten()
         .collect()
+}
+
+/// A node's present status, by the way in which its report came.
+async fn ask_again(client: &Client, reports: &[Report], report: &Report) -> Option<NodeStatus> {
+    if let Some(position) = report.position {
+        return client
+            .fetch_local_from(position, &cluster::Status::new())
+            .await
+            .ok();
+    }
+
+    let responding = reports.iter().filter(|other| other.status.is_ok());
+    let mut dial_outs = dial_out::ask(client, responding.filter_map(|other| other.position)).await;
+    let body = dial_outs.remove(&report.own_status()?.node)??;
+    NodeStatus::deserialize(&body).ok()
 }
 
 fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
@@ -326,7 +410,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
 }
 
 impl Report {
-    fn new(address: &str, response: Result<ApiResponse, String>) -> Report {
+    fn new(address: &str, position: Option<usize>, response: Result<ApiResponse, String>) -> Report {
         let (status, body) = match response {
             Ok(response) if response.is_ok() => (
                 response.decode().map_err(|error| error.to_string()),
@@ -344,8 +428,22 @@ impl Report {
         };
         Report {
             address: address.to_owned(),
+            position,
+            direct_failure: None,
             body,
             status,
+            is_foreign: false,
+        }
+    }
+
+    /// The report of a node that only dials out, from the status that another node has passed on.
+    fn relayed(address: &str, body: &Value, direct_failure: Option<String>) -> Report {
+        Report {
+            address: address.to_owned(),
+            position: None,
+            direct_failure,
+            body: Some(body.clone()),
+            status: NodeStatus::deserialize(body).map_err(|error| format!("{address}: {error}")),
             is_foreign: false,
         }
     }
@@ -356,13 +454,25 @@ impl Report {
     }
 
     fn to_json(&self, problems: Vec<String>, causes: &Causes) -> Value {
-        let (api, notes) = (&self.address, notes(&Vec::from_iter(&self.status), causes));
+        let api = &self.address;
+        let mut notes = notes(&Vec::from_iter(&self.status), causes);
+        notes.extend(self.detour());
+
         match &self.status {
             Ok(status) => json!({
                 "api": api, "status": self.body, "newest_block": status.newest_block, "problems": problems, "notes": notes,
             }),
             Err(error) => json!({"api": api, "error": error, "problems": problems, "notes": notes}),
         }
+    }
+
+    /// A note if the node's API was called in vain, although the node runs.
+    fn detour(&self) -> Option<String> {
+        let why = self.direct_failure.as_ref()?;
+        let node = self.status.as_ref().ok()?.node;
+        Some(format!(
+            "the status of node {node} came through another node, because its API failed ({why})"
+        ))
     }
 
     /// The problem and its remedy, if the node's response can't be decoded.
@@ -401,7 +511,7 @@ impl Report {
         (!reasons.is_empty()).then(|| (status.node, reasons.join("; ")))
     }
 
-    fn row(&self) -> Vec<String> {
+    fn row(&self, causes: &Causes) -> Vec<String> {
         let Ok(status) = &self.status else {
             let state = if self.body.is_some() {
                 "unreadable"
@@ -410,7 +520,7 @@ impl Report {
             };
             return layout::short_row(["?", &self.address, state]);
         };
-        let mut row = layout::row(&self.address, status);
+        let mut row = layout::row(&self.address, status, causes);
         if self.is_foreign {
             "other cluster".clone_into(&mut row[2]);
         }
@@ -434,11 +544,13 @@ mod tests {
         vec![
             Report {
                 address: "a:1".to_owned(),
+                position: Some(0),
+                direct_failure: None,
                 body: Some(json!(status)),
                 status: Ok(status),
                 is_foreign: false,
             },
-            Report::new("b:2", Err("b:2: refused".to_owned())),
+            Report::new("b:2", Some(1), Err("b:2: refused".to_owned())),
         ]
     }
 
@@ -446,7 +558,7 @@ mod tests {
     fn rows_are_complete_and_an_alarm_takes_precedence_over_an_unresponsive_node() {
         let calm = reports(json!([]));
         assert_eq!(
-            calm[0].row(),
+            calm[0].row(&Causes::default()),
             [
                 "1",
                 "a:1",
@@ -463,7 +575,7 @@ mod tests {
                 "12 seals, 1 clearing, lag 2, matched"
             ]
         );
-        assert_eq!(calm[1].row().len(), 13);
+        assert_eq!(calm[1].row(&Causes::default()).len(), 13);
         assert_eq!(
             verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))

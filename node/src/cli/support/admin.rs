@@ -62,6 +62,14 @@ impl AdminOptions {
         client::addresses(&self.node, self.cluster.as_deref())
     }
 
+    /// The number of nodes that are named, including those that only dial out and can't be contacted.
+    pub(in crate::cli) fn node_count(&self) -> Result<usize, Failure> {
+        if !self.node.is_empty() || gridseal_client::simulated_nodes().is_some() {
+            return Ok(self.nodes()?.len());
+        }
+        Ok(cluster_file::for_calls(self.cluster.as_deref())?.nodes.len())
+    }
+
     /// Creates a client, unless all nodes refuse connections.
     pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = self.nodes()?;

@@ -10,8 +10,8 @@ use protocol::id_text::shell_word;
 use serde::Serialize;
 use tokio::time::timeout;
 
-use super::cluster_file;
 use super::local_nodes::is_loopback;
+use super::{cluster_file, dial_out};
 use crate::cli::Failure;
 use server::base::config::split_scheme;
 use server::base::output;
@@ -147,7 +147,7 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     )))
 }
 
-/// The nodes of the command line, else of the simulator or the cluster file, as `host:port` or `https://host:port`.
+/// The nodes of the command line, else of the simulator, else those of the cluster file that this host can call, as `host:port` or `https://host:port`.
 pub(in crate::cli) fn addresses(
     named: &[String],
     cluster: Option<&std::path::Path>,
@@ -157,7 +157,14 @@ pub(in crate::cli) fn addresses(
             return Ok(nodes.to_vec());
         }
         let cluster = cluster_file::for_calls(cluster)?;
-        return Ok(cluster.nodes.into_iter().map(|node| node.api).collect());
+        let apis = dial_out::callable_apis(&cluster);
+        if apis.is_empty() {
+            return Err(Failure::Usage(format!(
+                "{}: every node only dials out, so it can be called only on its own host",
+                cluster.source
+            )));
+        }
+        return Ok(apis);
     }
     let address = |url: &String| {
         let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');

@@ -8,6 +8,7 @@ use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
 
+use super::dial_out;
 use crate::cli::{Failure, text};
 use server::base::config::Cluster;
 use server::client::{Client, Error};
@@ -27,8 +28,7 @@ pub(in crate::cli) async fn running(
     cluster: &Cluster,
     genesis: &Genesis,
 ) -> Result<BTreeMap<NodeId, Status>, Failure> {
-    let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-    let client = Client::new(apis, Duration::from_secs(2));
+    let client = Client::new(dial_out::callable_apis(cluster), Duration::from_secs(2));
     let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?);
     let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
     Ok(ours.map(|status| (status.node, status)).collect())

@@ -5,6 +5,7 @@ pub(super) mod cards;
 pub(super) mod certificate;
 pub(super) mod client;
 pub(super) mod cluster_file;
+pub(super) mod dial_out;
 pub(super) mod disk_source;
 pub(super) mod epoch_clock;
 pub(super) mod fixed_settings;

@@ -20,7 +20,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 pub use self::trust_store::{trust, trust_ca_file};
-use crate::address::split_scheme;
+use crate::address::{DIAL_OUT_API_DOMAIN, on_loopback, split_scheme};
 
 /// The timeout for opening a connection, and separately for its TLS handshake.
 pub(crate) const CONNECT: Duration = Duration::from_secs(5);
@@ -31,13 +31,21 @@ pub(crate) const CONNECT: Duration = Duration::from_secs(5);
 /// The network's error; `InvalidData` if the certificate is refused or the port doesn't serve HTTPS.
 pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
     let (https, authority) = split_scheme(address);
-    let stream = TcpStream::connect(authority).await?;
+    let local = local_address(authority);
+    let stream = TcpStream::connect(local.as_deref().unwrap_or(authority)).await?;
     stream.set_nodelay(true)?;
     let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
     Ok(match https {
         true => Box::new(secure(stream, host).await?),
         false => Box::new(stream),
     })
+}
+
+/// Where a node that only dials out listens, if `host:port` is its API. Not every resolver knows the names under `localhost`.
+fn local_address(authority: &str) -> Option<String> {
+    let (host, _) = authority.rsplit_once(':')?;
+    host.ends_with(DIAL_OUT_API_DOMAIN)
+        .then(|| on_loopback(authority))
 }
 
 /// Starts TLS. A refused certificate may have been renewed, so this reconnects once if the trusted files have changed.
@@ -130,7 +138,11 @@ impl tower::Service<Uri> for Connector {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let connecting = self.0.call(uri.clone());
+        let local = uri
+            .authority()
+            .and_then(|authority| local_address(authority.as_str()))
+            .and_then(|address| format!("http://{address}").parse().ok());
+        let connecting = self.0.call(local.unwrap_or_else(|| uri.clone()));
         Box::pin(async move {
             let stream = connecting.await?.into_inner();
             let stream: Box<dyn Socket> = match uri.scheme_str() {

@@ -77,3 +77,9 @@ request! {
         own: bool = ("own", FLAG, "only this node"),
     }
 }
+
+request! {
+    /// The members that only dial out: those whose cards say so, and those that connect to this node although it can't connect to
+    /// them. A client may be unable to reach them, so this node asks each for its `cluster.status`.
+    DialOuts = "cluster.dialOuts" [Local] -> Vec<cluster::DialOut>;
+}

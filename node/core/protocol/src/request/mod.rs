@@ -33,7 +33,7 @@ catalog! {
     balancing: Balance, UnsealedBalance, SealedBalance, IsSealed, LatestBalances, Bill, Epochs, Epoch, Course, Journal,
         Metered, Late, Statements, Assets, Proof, DecodeSeal, Seal, Correct, SealEpoch, SealEpochs, AddSettlement,
         AddSettlements, SetSettlement, SetSettlements, AddRoster, Peers, GetUpstream, Diagnosis;
-    cluster: Status, Blocks, Genesis, Voters, Order, AdoptRules, Unlinked, Nodes, CertifiedEpochs;
+    cluster: Status, Blocks, Genesis, Voters, Order, AdoptRules, Unlinked, Nodes, CertifiedEpochs, DialOuts;
     community: Layout, Record, List, Records, Runs, Completeness, Run, Invoice, Proofs;
     contract: Add, Propose, AddMany, Get, List, Confirm, Suspend, Activate, Cancel, Replace, History;
     demometer: Populate24h;

@@ -60,6 +60,7 @@ use routes::{events, fault_injection, health, relay, stream, web_page};
 pub use crate::base::id_text::quoted_id;
 pub use protocol::input::ids::normalized as normalized_id;
 pub(crate) use protocol::signable;
+pub(crate) use routes::status_json;
 pub use routes::takes_text;
 pub use wire::summary::{details, summary, summary_epochs, terms_in_words};
 

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::BoxFuture;
 use ledger::log::generation::Lineage;
 use ledger::{
@@ -190,6 +191,12 @@ pub trait Backend: Send + Sync + 'static {
     /// The node's view of members, keys and clocks. Doesn't wait for the ledger.
     fn health(&self) -> Health {
         Health::default()
+    }
+
+    /// The members that only dial out, each with its `cluster.status` as JSON if it is another node and has answered.
+    #[doc(hidden)]
+    fn dial_outs(&self) -> BoxFuture<'_, BTreeMap<NodeId, Option<Bytes>>> {
+        Box::pin(std::future::ready(BTreeMap::new()))
     }
 
     /// Whether this node's actors verified the block of entry `index` and this node signed its header. Waits for up to about a
@@ -390,6 +397,8 @@ pub struct Health {
     pub registry: Arc<Registry>,
     /// The members that this node can't reach, and why.
     pub unreachable: BTreeMap<NodeId, String>,
+    /// The members that this node isn't meant to reach, because both only dial out.
+    pub(crate) unlinkable: BTreeSet<NodeId>,
     /// The link with the leader, if the cluster has one and this node lacks a direction of that link.
     pub broken_link: Option<raft::LeaderLink>,
     /// The round-trip time to each member, as of its last response.

@@ -125,7 +125,8 @@ impl FoundingGuard {
         }
     }
 
-    /// Waits until every other founder has accepted or refused a hello, or for [`WAIT_FOR_ALL`].
+    /// Waits until every other founder has accepted or refused a hello, or for [`WAIT_FOR_ALL`]. Founders that lack a link with each
+    /// other wait that long, which lets one that is linked to all win the first election.
     async fn greet(&self, founders: &BTreeMap<NodeId, PeerAddr>) {
         let me = self.replica.status().id;
         let greet = async |(peer, addr): (&NodeId, &PeerAddr)| {

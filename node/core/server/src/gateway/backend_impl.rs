@@ -1,9 +1,10 @@
 //! The gateway's implementation of [`Backend`], which the HTTP API calls.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;
 use ledger::{
@@ -14,7 +15,7 @@ use raft::{AttachmentError, BoxFuture, PeerTls};
 use tokio::time::Instant;
 
 use super::read_barrier::CatchUp;
-use super::{Gateway, admin_commands, coalescer};
+use super::{Gateway, admin_commands, coalescer, dial_out};
 use crate::archive::ArchiveStatus;
 use crate::archive::estimates::AssetEpochs;
 use crate::archive::observations::Observations;
@@ -203,7 +204,9 @@ impl Backend for Gateway {
         let status = self.inner.replica.status();
         let stalls = self.stalls().clone();
         let joined_apis = self.inner.joined_apis.lock().clone();
+        let probed = self.prober().health();
         Health {
+            unlinkable: dial_out::unlinkable(&status, &probed.registry),
             stalls,
             joined_apis,
             awaited_certificate: self.inner.status_cell.awaited_certificate(),
@@ -225,8 +228,12 @@ impl Backend for Gateway {
             disk_wait: self.inner.disk_watchdog.wait(),
             checkpoints: self.inner.peers.checkpoints.current(),
             unendorsed: self.inner.unendorsed.count(&self.inner.ledger),
-            ..self.prober().health()
+            ..probed
         }
+    }
+
+    fn dial_outs(&self) -> BoxFuture<'_, BTreeMap<NodeId, Option<Bytes>>> {
+        Box::pin(self.ask_dial_outs())
     }
 
     fn status(&self) -> NodeStatus {

@@ -19,6 +19,7 @@ mod cadence;
 mod callers;
 mod coalescer;
 mod delivery;
+mod dial_out;
 mod freshness;
 mod link_monitor;
 mod majority_monitor;

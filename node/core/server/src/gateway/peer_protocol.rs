@@ -41,6 +41,8 @@ pub(crate) enum Request {
     RequiresCertificates,
     /// Asks any member for the newest entry version that it has seen all members read. Older builds answer `Malformed`.
     SeenVersion,
+    /// Asks a member that only dials out for its `cluster.status`. Older builds have no link with such a member.
+    Status,
 }
 
 impl Request {
@@ -107,6 +109,8 @@ pub(crate) enum Response {
     RequiresCertificates(bool),
     /// The answer to [`Request::SeenVersion`].
     SeenVersion(u8),
+    /// The answer to [`Request::Status`], as JSON; a node that is starting answers `Busy`.
+    Status(Bytes),
 }
 
 const VERSION: u8 = 1;

@@ -20,7 +20,7 @@ use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
-use crate::backend::RequestError;
+use crate::backend::{Backend, RequestError};
 use crate::bill::{Caveats, Query};
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::read_view::ReadView;
@@ -38,6 +38,8 @@ pub(crate) struct PeerService {
     changing: Mutex<Option<Answer>>,
     /// Confirms bills, once the node has started.
     pub(super) gateway: OnceLock<Weak<Inner>>,
+    /// Gives the node's `cluster.status` as JSON. The API defines that, and is a layer above.
+    pub(crate) status_json: OnceLock<fn(&dyn Backend) -> Bytes>,
     /// Limits the bills that are assembled for peers at once.
     pub(super) confirming: Semaphore,
     /// Limits the bills that are assembled for clients at once. With a shared limit, two nodes could wait for each other.
@@ -76,6 +78,7 @@ impl PeerService {
             callers: Callers::default(),
             changing: Mutex::new(None),
             gateway: OnceLock::new(),
+            status_json: OnceLock::new(),
             confirming: Semaphore::new(2),
             billing: Semaphore::new(2),
             runs: Runs::default(),
@@ -210,6 +213,12 @@ impl PeerService {
         }
     }
 
+    fn status(&self) -> Option<Bytes> {
+        let inner = self.gateway.get()?.upgrade()?;
+        let status_json = self.status_json.get()?;
+        Some(status_json(&Gateway { inner }))
+    }
+
     async fn confirm_bill(&self, query: Query, caveats: Caveats) -> Response {
         let Some(inner) = self.gateway.get().and_then(Weak::upgrade) else {
             return Response::Busy;
@@ -276,6 +285,7 @@ impl Service for PeerService {
                     Response::RequiresCertificates(self.checkpoints.is_required())
                 }
                 Some(Request::SeenVersion) => Response::SeenVersion(self.prober.seen_version()),
+                Some(Request::Status) => self.status().map_or(Response::Busy, Response::Status),
                 Some(Request::ReadPoint) => self.read_point().await,
                 None => {
                     tracing::warn!(from, bytes = request.len(), "malformed peer request");

@@ -131,7 +131,8 @@ impl SiteMetrics {
     pub(super) fn update(&self, health: &Health) {
         self.reachable.clear();
         self.round_trip.clear();
-        for peer in health.unreachable.keys() {
+        let missed = health.unreachable.keys();
+        for peer in missed.filter(|peer| !health.unlinkable.contains(peer)) {
             self.reachable.get_or_create(&[("peer", *peer)]).set(0);
         }
         for (peer, took) in &health.round_trips {

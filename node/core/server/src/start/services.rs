@@ -36,6 +36,8 @@ pub(super) async fn start(
 
     let (signed, signed_seen) = watch::channel(None);
     let gateway = new_gateway(setup, state, &replication, signed_seen);
+    // This can't fail, because each peer service is started only once.
+    let _ = replication.peers.status_json.set(api::status_json);
     let prober = Arc::clone(&replication.peers.prober);
     spawn_gateway_tasks(setup, state, &gateway, Arc::clone(&prober), replication.offered);
     let leadership = Leadership::new(Sources {

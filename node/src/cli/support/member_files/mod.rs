@@ -101,7 +101,7 @@ impl MemberFiles {
         if self.layout()?.node(id).is_none() {
             self.append(&(card.section(id) + options));
         }
-        self.follow_ports(id, card)?;
+        self.follow_card(id, card)?;
         self.set_option(id, "api", &card.api)?;
         self.set_option(id, "peer", &card.peer)?;
         self.record_card(id, card)?;
@@ -419,6 +419,27 @@ mod tests {
             assert_eq!(trusted.trim_end(), bundle);
             assert_eq!(Cluster::read(&file).expect("valid").nodes.len(), 1);
             assert_eq!(Tls::read(&file).expect("valid").ca.is_some(), !bundle.is_empty());
+        }
+    }
+
+    #[test]
+    fn an_own_nodes_listeners_follow_its_card_to_dialling_out_and_back() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("c.toml");
+        fs::write(&file, ONE).expect("written");
+
+        for (host, bind_api, bind_peer) in [
+            ("a.dial-out.localhost", "127.0.0.1:1", "127.0.0.1:2"),
+            ("a.dial-out.localhost", "127.0.0.1:1", "127.0.0.1:2"),
+            ("a.example", "[::]:1", "[::]:2"),
+            ("a.dial-out.localhost", "127.0.0.1:1", "127.0.0.1:2"),
+            ("192.0.2.1", "192.0.2.1:1", "192.0.2.1:2"),
+        ] {
+            let [text, _] =
+                change(&file, |files| files.put_own(1, &card(host), "").map(drop)).expect("renewed");
+            let node = Cluster::read(&file).expect("valid").nodes.remove(0);
+            assert_eq!([node.bind_api, node.bind_peer], [bind_api, bind_peer], "{text}");
+            assert_eq!(text.contains("Direct listeners"), host == "a.example", "{text}");
         }
     }
 

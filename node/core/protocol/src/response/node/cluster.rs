@@ -97,6 +97,25 @@ pub struct Node<S = Status> {
     pub error: Option<String>,
 }
 
+/// A member that only dials out.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct DialOut<S = Status> {
+    /// The member's id.
+    pub node: NodeId,
+    /// Its response to `cluster.status`; absent if it didn't answer the responding node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Status")]
+    pub status: Option<S>,
+}
+
+impl<S> DialOut<S> {
+    /// A member with its status, if that is known.
+    pub fn new(node: NodeId, status: Option<S>) -> Self {
+        DialOut { node, status }
+    }
+}
+
 /// The result of comparing the nodes' seals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gridseal_client::address::is_dial_out;
 use ledger::NodeId;
 use parking_lot::Mutex;
+use protocol::response::node::cluster::DialOut;
 use serde_json::Value;
 use tokio::time::{Instant, timeout};
 
@@ -25,6 +27,8 @@ pub(crate) struct ClusterNodes {
     timeout: Duration,
     /// The cached response of `cluster.nodes`, and when it was requested.
     pub(crate) cache: tokio::sync::Mutex<Option<(Instant, Value)>>,
+    /// The cached response of `cluster.dialOuts`, and when it was made.
+    pub(crate) dial_outs: tokio::sync::Mutex<Option<(Instant, Vec<DialOut<Value>>)>>,
 }
 
 /// A node of the cluster.
@@ -54,6 +58,7 @@ impl ClusterNodes {
             development_hosts: cluster.development.then(|| hosts.collect()),
             timeout: Self::TIMEOUT.max(Duration::from_millis(cluster.timing.election_max_ms.min(2500))),
             cache: tokio::sync::Mutex::new(None),
+            dial_outs: tokio::sync::Mutex::new(None),
         }
     }
 
@@ -94,6 +99,10 @@ impl ClusterNode {
         let Some(client) = &self.client else {
             return Err("the responding node's cluster file lacks this voter".to_owned());
         };
+        if is_dial_out(self.api()) {
+            return Err("it only dials out, so its API can't be reached from here".to_owned());
+        }
+
         match timeout(self.timeout, client.transmit(0, request, token)).await {
             Err(_) => Err(format!("no response within {} ms", self.timeout.as_millis())),
             Ok(Err(error)) => Err(error.to_string()),

@@ -1,5 +1,6 @@
 //! The cluster itself: `cluster.status`, `.blocks`, `.genesis`, `.order`, `.adoptRules`.
 
+use bytes::Bytes;
 use ledger::Refusal;
 use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::jws::base64url;
@@ -62,11 +63,18 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
     let ledger = backend.glance();
     let (health, key) = (backend.health(), backend.node_key());
     let registry = &health.registry;
+    let unreachable = |node| {
+        let why = health.unreachable.get(node)?;
+        if health.unlinkable.contains(node) {
+            return Some("both nodes only dial out".to_owned());
+        }
+        Some(why.clone())
+    };
     let members = registry.keys.iter().map(|(node, key)| Member {
         node: *node,
         key: base64url(&key.0),
         peer: registry.addresses.get(node).cloned(),
-        unreachable: health.unreachable.get(node).cloned(),
+        unreachable: unreachable(node),
         round_trip_ms: health
             .round_trips
             .get(node)
@@ -150,6 +158,11 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             jump_blocked_by: health.jump_blocked_by.clone(),
         }),
     }
+}
+
+/// The node's [`Status`], for a peer to pass on.
+pub(crate) fn status_json(backend: &dyn Backend) -> Bytes {
+    json!(node_status(backend)).to_string().into()
 }
 
 fn host(host: HostStatus) -> Host {

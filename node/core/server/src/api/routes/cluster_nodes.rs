@@ -1,14 +1,17 @@
 //! `cluster.nodes`: the status of all nodes. A node knows only its own, so it queries the others as a client.
+//!
+//! `cluster.dialOuts` gives the statuses of the nodes that no client on another host can query.
 
 use std::time::Duration;
 
 use futures::future::join_all;
+use gridseal_client::address::is_dial_out;
 use ledger::NodeId;
 use protocol::request;
 use protocol::response::Hex;
 use protocol::response::books::audit::Block;
 use protocol::response::node::certificate::named;
-use protocol::response::node::cluster::{Agreed, Node, Nodes};
+use protocol::response::node::cluster::{Agreed, DialOut, Node, Nodes};
 use protocol::response::node::status::Status;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -23,9 +26,77 @@ use crate::client;
 
 /// How long a response is cached.
 const CACHE_TTL: Duration = Duration::from_millis(500);
+/// The same for `cluster.dialOuts`. Anybody may call that, so this limits the requests to peers.
+const DIAL_OUTS_TTL: Duration = Duration::from_millis(100);
 
-pub(crate) const ROUTES: &[Route] =
-    &[Route::new::<request::cluster::Nodes>(|request| Box::pin(nodes(request))).scope(ReadScope::KnownKey)];
+pub(crate) const ROUTES: &[Route] = &[
+    Route::new::<request::cluster::Nodes>(|request| Box::pin(nodes(request))).scope(ReadScope::KnownKey),
+    Route::new::<request::cluster::DialOuts>(|request| Box::pin(dial_outs(request))).scope(ReadScope::Public),
+];
+
+async fn dial_outs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    Ok(ApiResponse::json(own_dial_outs(&request).await))
+}
+
+/// The members that only dial out, as this node sees them.
+async fn own_dial_outs(request: &ApiRequest) -> Vec<DialOut<Value>> {
+    let mut cache = request.cluster_nodes.dial_outs.lock().await;
+    if let Some((made, members)) = &*cache
+        && made.elapsed() < DIAL_OUTS_TTL
+    {
+        return members.clone();
+    }
+
+    let own = request.backend.status().node;
+    let mut members = Vec::new();
+    for (node, answer) in request.backend.dial_outs().await {
+        let status = if node == own {
+            Some(json!(node_status(&*request.backend)))
+        } else {
+            answer.and_then(|json| serde_json::from_slice::<Value>(&json).ok())
+        };
+        // A member speaks only for itself.
+        members.push(DialOut::new(node, status.filter(|status| status["node"] == node)));
+    }
+
+    *cache = Some((Instant::now(), members.clone()));
+    members
+}
+
+/// Fills in the missing statuses of the nodes that only dial out, from this node's peer links or else from those of the others.
+async fn add_dial_outs(request: &ApiRequest, nodes: &[ClusterNode], statuses: &mut [Result<Value, String>]) {
+    if statuses.iter().all(Result::is_ok) {
+        return;
+    }
+    fill_in(nodes, statuses, own_dial_outs(request).await);
+
+    let mut pairs = nodes.iter().zip(&*statuses);
+    if !pairs.any(|(node, status)| status.is_err() && is_dial_out(node.api())) {
+        return;
+    }
+    let own = request.backend.status().node;
+    let ask = &client::ApiRequest::of(&request::cluster::DialOuts::new()).local();
+    let mut requests = Vec::new();
+    for (node, status) in nodes.iter().zip(&*statuses) {
+        if node.id != own && status.is_ok() {
+            requests.push(node.fetch(ask, None));
+        }
+    }
+    for response in join_all(requests).await.into_iter().flatten() {
+        fill_in(nodes, statuses, Vec::deserialize(&response).unwrap_or_default());
+    }
+}
+
+fn fill_in(nodes: &[ClusterNode], statuses: &mut [Result<Value, String>], members: Vec<DialOut<Value>>) {
+    for member in members {
+        if let Some(place) = nodes.iter().position(|node| node.id == member.node)
+            && let Some(status) = member.status
+            && statuses[place].is_err()
+        {
+            statuses[place] = Ok(status);
+        }
+    }
+}
 
 /// Each node's status as plain JSON, so that the fields of another build are relayed unchanged.
 async fn statuses(nodes: &[ClusterNode], own: &Status) -> Vec<Result<Value, String>> {
@@ -62,8 +133,10 @@ async fn digests(
     join_all(requests).await.into_iter().flatten().collect()
 }
 
-async fn survey(nodes: &[ClusterNode], own: &Status, token: Option<&str>) -> Value {
-    let statuses = statuses(nodes, own).await;
+async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>) -> Value {
+    let mut statuses = statuses(nodes, &node_status(&*request.backend)).await;
+    add_dial_outs(request, nodes, &mut statuses).await;
+
     let (mut newest, mut alarmed) = (Vec::<(&ClusterNode, Block)>::new(), Vec::<NodeId>::new());
     for (node, status) in nodes.iter().zip(&statuses) {
         if let Ok(status) = status
@@ -173,7 +246,7 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let requested = Instant::now();
     let token = guard::node_token(&*request.backend);
     let nodes = cluster_nodes.current(&*request.backend);
-    let value = survey(&nodes, &node_status(&*request.backend), token.as_deref()).await;
+    let value = survey(&request, &nodes, token.as_deref()).await;
     *cache = Some((requested, value.clone()));
     Ok(value.into())
 }

@@ -26,6 +26,7 @@ mod settlement;
 pub(super) mod stream;
 pub(super) mod web_page;
 
+pub(crate) use self::cluster::status_json;
 use crate::api::http::Route;
 use crate::api::http::suggest::nearest;
 

@@ -58,6 +58,7 @@ pub(super) fn good(action: &str) -> Value {
         | "cluster.status"
         | "cluster.blocks"
         | "cluster.nodes"
+        | "cluster.dialOuts"
         | "cluster.certifiedEpochs"
         | "cluster.genesis"
         | "cluster.voters"

@@ -213,6 +213,7 @@ fn gate_every_response_matches_its_schema() {
         ("access.publicKey", json!({})),
         ("cluster.status", json!({})),
         ("cluster.adoptRules", json!({ "rules": 1 })),
+        ("cluster.dialOuts", json!({})),
         ("cluster.nodes", json!({})),
         ("cluster.certifiedEpochs", json!({})),
         ("cluster.blocks", json!({})),

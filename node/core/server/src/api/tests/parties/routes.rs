@@ -83,6 +83,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("cluster.voters", json!({}), Who::Anybody),
         ("cluster.unlinked", json!({}), Who::Anybody),
         ("settlement.retrieve", period, Who::Anybody),
+        ("cluster.dialOuts", json!({}), Who::Anybody),
         ("cluster.nodes", json!({}), Who::KnownKeys),
         ("cluster.certifiedEpochs", json!({}), Who::KnownKeys),
         ("access.list", json!({}), Who::KnownKeys),

@@ -1,0 +1,208 @@
+//! Parties whose nodes only dial out. The guide's test trades behind real routers; these cover the administration.
+
+use std::fs;
+use std::path::Path;
+
+use local_cluster::free_address;
+use serde_json::{Value, json};
+
+use super::hosts::{Running, refused};
+use crate::common::cluster::SOON;
+use crate::common::eventually;
+use crate::common::parties::Party;
+
+const HOME: &[&str] = &["--dial-out"];
+const SERVER: &[&str] = &["--host", "127.0.0.1"];
+/// The founders' cards, in the order of their nodes.
+const CARDS: [&str; 3] = ["../barn.card", "../coop.card", "../villa.card"];
+
+fn name_of(party: &Party) -> &str {
+    party
+        .dir
+        .file_name()
+        .and_then(|name| name.to_str())
+        .expect("a name")
+}
+
+/// Writes the party's card for free ports to `../NAME.card`.
+fn make_card(party: &Party, flags: &[&str]) {
+    let [api, peer] = [(); 2].map(|()| free_address().expect("a free port").replace("127.0.0.1:", ""));
+    let name = name_of(party);
+    let arguments = [
+        "keys",
+        "card",
+        "--name",
+        name,
+        "--api-port",
+        &api,
+        "--peer-port",
+        &peer,
+    ];
+    let card = party.ok(&[&arguments, flags].concat());
+    fs::write(party.dir.join(format!("../{name}.card")), card).expect("the card");
+}
+
+fn with_card(dir: &Path, name: &str, id: u64, flags: &[&str]) -> Party {
+    let party = Party::new(dir.join(name), id);
+    make_card(&party, flags);
+    party
+}
+
+/// Founds a cluster of two homes and `coop`, and checks that each party gets this warning.
+fn found(dir: &Path, coop: &[&str], warning: &str) -> [Party; 3] {
+    let parties = [
+        with_card(dir, "barn", 1, HOME),
+        with_card(dir, "coop", 2, coop),
+        with_card(dir, "villa", 3, HOME),
+    ];
+    for party in &parties {
+        let (code, _, error) = party.run(&[&["keys", "genesis"], &CARDS[..]].concat());
+        assert!(code == 0 && error.contains(warning), "{error}");
+    }
+    parties
+}
+
+/// Waits until `gridseal status` succeeds and prints this.
+#[track_caller]
+fn healthy(party: &Party, expected: &str) -> String {
+    eventually(&format!("{} sees {expected:?}", name_of(party)), SOON, || {
+        let (code, out, _) = party.run(&["status"]);
+        (code == 0 && out.contains(expected)).then_some(out)
+    })
+}
+
+#[test]
+fn a_card_has_one_kind_of_address_and_founding_warns_if_no_node_is_reachable() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let shop = Party::new(dir.path().join("shop"), 0);
+    for flags in [
+        &["--host", "a.example"][..],
+        &["--api", "a:1", "--peer", "a:2"],
+        &["--api-port", "4000"],
+    ] {
+        let arguments = [&["keys", "card", "--name", "shop", "--dial-out"], flags].concat();
+        assert_eq!(shop.run(&arguments).0, 2, "{flags:?}");
+    }
+    assert!(!shop.dir.join("data").exists());
+
+    found(dir.path(), HOME, "will never elect a leader");
+    shop.ok(&[&["keys", "genesis"], &CARDS[..]].concat());
+    refused(&shop, &["status"], 2, "every node only dials out");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_homes_are_shown_admit_a_third_and_keep_their_server() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties = found(
+        dir.path(),
+        SERVER,
+        "node 2 is the only one that accepts connections",
+    );
+    let _nodes = parties.each_ref().map(|party| Running::start(party, &[]));
+    let [barn, coop, villa] = &parties;
+
+    for party in &parties {
+        let out = healthy(party, "nodes 1 and 3 only dial out");
+        assert_eq!(out.matches(" follower ").count(), 2, "{out}");
+        assert!(!out.contains("down") && !out.contains("API failed"), "{out}");
+    }
+    eventually("a home's web page has all statuses", SOON, || {
+        let survey = barn.ok(&["call", "cluster.nodes", "--key", "data/admin.key"]);
+        let survey: Value = serde_json::from_str(&survey).expect("JSON");
+        let is_ready = |place: usize| survey["nodes"][place]["status"]["missing"] == json!([]);
+        (0..3).all(is_ready).then_some(())
+    });
+
+    for party in [barn, coop] {
+        party.ok(&["backup", "backup"]);
+    }
+    barn.ok(&["member", "snapshot", "--id", "1"]);
+    barn.ok(&["member", "endorse"]);
+    refused(coop, &["member", "endorse"], 3, "more than half of the 3 nodes");
+    refused(
+        coop,
+        &["member", "snapshot", "--id", "1"],
+        2,
+        "run it on that node's host",
+    );
+    refused(
+        villa,
+        &["member", "lead", "--id", "1"],
+        1,
+        "no link with each other",
+    );
+    refused(
+        barn,
+        &["member", "remove", "--id", "2"],
+        1,
+        "the cluster would stop",
+    );
+    let renew = ["keys", "card", "--name", "coop", "--dial-out", "--renew"];
+    refused(coop, &renew, 1, "the cluster would stop");
+
+    let mill = with_card(dir.path(), "mill", 4, HOME);
+    for party in &parties {
+        party.ok(&["member", "add", "../mill.card", "--id", "4"]);
+    }
+    let fingerprint = coop.genesis().cluster().to_string();
+    let join = ["node", "--fingerprint", &fingerprint, "--join"];
+    refused(&mill, &[&join[..], &CARDS[..1]].concat(), 2, "only dial out");
+    let _joined = Running::start(&mill, &[&join[1..], &CARDS[..]].concat());
+    eventually("node 4 votes", SOON, || {
+        coop.ok(&["member", "list"]).contains("4  voter").then_some(())
+    });
+    for party in [barn, coop, &mill] {
+        healthy(party, "nodes 1, 3 and 4 only dial out");
+    }
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_home_that_opens_its_ports_takes_over_from_a_lost_server() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties = found(dir.path(), SERVER, "node 2 is the only one");
+    let nodes = parties.each_ref().map(|party| Running::start(party, &[]));
+    let [barn, coop, villa] = &parties;
+    healthy(coop, "nodes 1 and 3 only dial out");
+
+    drop(nodes);
+    make_card(barn, &[SERVER, &["--renew"]].concat());
+    let add = ["member", "add", CARDS[0], "--id", "1"];
+    villa.ok(&add);
+    let _homes = [barn, villa].map(|party| Running::start(party, &[]));
+    eventually("the homes elect a leader", SOON, || {
+        villa.run(&["member", "list"]).1.contains("leads").then_some(())
+    });
+
+    for arguments in [&add[..], &["member", "remove", "--id", "2"]] {
+        barn.ok(arguments);
+        villa.ok(arguments);
+    }
+    healthy(barn, "node 3 only dials out");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_node_with_an_ordinary_card_that_nobody_can_dial_is_shown_as_healthy() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties =
+        [("barn", 1), ("coop", 2), ("villa", 3)].map(|(name, id)| with_card(dir.path(), name, id, SERVER));
+    for party in &parties {
+        party.ok(&[&["keys", "genesis"], &CARDS[..]].concat());
+    }
+
+    // Node 3 listens where the others don't look for it.
+    let file = parties[2].dir.join("cluster.toml");
+    let [api, peer] = [(); 2].map(|()| free_address().expect("a free port"));
+    let text = fs::read_to_string(&file).expect("the cluster file");
+    let moved = format!("id = 3\nbind_api = {api:?}\nbind_peer = {peer:?}\n");
+    fs::write(&file, text.replace("id = 3\n", &moved)).expect("written");
+    let _nodes = parties.each_ref().map(|party| Running::start(party, &[]));
+
+    let out = healthy(&parties[0], "node 3 only dials out");
+    assert!(
+        out.contains("the status of node 3 came through another node"),
+        "{out}"
+    );
+}
