@@ -48,6 +48,12 @@ fn an_undiallable_leader_that_lacks_a_link_hands_over() {
 }
 
 #[test]
+fn certificates_are_demanded_and_made_where_only_one_end_of_a_link_can_dial() {
+    assert_progress(3, "refuse23", &[1]);
+    assert_progress(3, "refuse13-refuse21", &[1]);
+}
+
+#[test]
 fn a_failing_program_is_reported_and_its_topology_replays() {
     let folder = folder_with(
         "title = '<mine>'\nnodes = 3\nclients = 0\nduration = '1s'\nexpect = ['alarm on node 1']\n\

@@ -13,6 +13,7 @@ mod promises;
 mod random_trades;
 mod regression_files;
 mod reports;
+mod routers;
 mod scenarios;
 mod single_faults;
 mod sweeps;

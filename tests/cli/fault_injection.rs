@@ -144,6 +144,34 @@ fn the_leader_can_be_named_and_mend_alone_clears_every_kind_of_fault() {
 }
 
 #[test]
+fn a_call_back_gets_round_no_broken_link() {
+    let (place, _up) = begin();
+
+    // Only the end that dials knows whose link a connection is, and with a call-back that is the other one.
+    for (epoch, harm) in [(1, "cut"), (2, "deaf")] {
+        for other in ["1", "2"] {
+            assert_eq!(breaks(&place, &[harm, "3", other]).0, 0);
+        }
+        eventually("node 3 has no majority", SOON, || {
+            (status(&place, 3)["majority"] == false).then_some(())
+        });
+        let applied = status(&place, 3)["applied"].as_u64().expect("an index");
+
+        work(&place, 1, epoch);
+        eventually("node 3 is named as behind", SOON, || {
+            breaks(&place, &[]).1.contains("Node 3 is behind").then_some(())
+        });
+        assert_eq!(status(&place, 3)["applied"], applied, "{harm}");
+
+        assert_eq!(breaks(&place, &["mend"]).0, 0);
+        eventually("node 3 catches up", SOON, || {
+            let status = status(&place, 3);
+            (status["majority"] == true && status["applied"].as_u64()? > applied).then_some(())
+        });
+    }
+}
+
+#[test]
 fn neither_foreign_pages_nor_foreign_names_break_anything() {
     let (place, _up) = begin();
     let order = json!({"node": 3, "harm": "cut"});

@@ -88,6 +88,50 @@ fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_o
 }
 
 #[test]
+fn a_call_back_passes_the_proxy_but_not_its_cuts() {
+    let cluster = Plan::nodes(3).proxied().options(REQUEST).start();
+    let leader = cluster.leader(&[1, 2, 3]);
+    let home = leader % 3 + 1;
+    let rest = others(&cluster, home);
+    for &peer in &rest {
+        cluster.proxy().refuse(peer, home, true);
+        cluster.proxy().reset(peer, home, 0);
+    }
+    let has = |expected: &[u64]| {
+        eventually("the node behind the router has the writes", SOON, || {
+            read(&cluster, home).filter(|answer| answer.is_ok() && energies(answer) == expected)
+        })
+    };
+
+    cluster
+        .persist(&[home], "balancing.addSettlement", &settlement(1, 10), "first")
+        .ok();
+    has(&[10]);
+
+    // The node can still dial the others, but nothing that they send arrives.
+    rest.iter().for_each(|&peer| cluster.proxy().cut(peer, home));
+    cluster
+        .persist(&rest, "balancing.addSettlement", &settlement(1, 20), "second")
+        .ok();
+    eventually("the node has no majority", SOON, || {
+        (cluster.status(home)?["majority"] == false).then_some(())
+    });
+    let body = json!({"assetId": "meter", "epoch": 1});
+    let local = Request::post(&cluster.api(home), "balancing.journal", &body)
+        .local()
+        .send();
+    assert_eq!(energies(&local.expect("an answer")), [10]);
+
+    rest.iter().for_each(|&peer| cluster.proxy().mend(peer, home));
+    has(&[10, 20]);
+    assert_eq!(
+        cluster.proxy().counts().1,
+        0,
+        "every connection began with a hello"
+    );
+}
+
+#[test]
 fn a_stopped_process_is_overtaken_and_never_shows_old_news_when_it_wakes() {
     let cluster = Plan::nodes(3).options(REQUEST).start();
     cluster

@@ -340,7 +340,7 @@ impl Cluster {
         self.proxy().heal();
     }
 
-    fn proxy(&self) -> &Proxy {
+    pub fn proxy(&self) -> &Proxy {
         &self.proxy.as_ref().expect("a proxied cluster").0
     }
 }

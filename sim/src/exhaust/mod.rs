@@ -18,7 +18,7 @@ use server::outln;
 
 use self::scenario::Template;
 use self::summary::{Run, Summary};
-use self::topology::Topology;
+use self::topology::{Extras, Topology};
 use crate::case::parameters::read_parameter;
 use crate::case::timing::ClusterFile;
 use crate::examples::Source;
@@ -43,6 +43,9 @@ pub(crate) struct Arguments {
     /// Also tries each topology with one node that is dead, paused or undiallable, loses large packets, or has a hung or slow disk.
     #[arg(long)]
     node_faults: bool,
+    /// Also tries the patterns in which nodes refuse each other's connections, as behind a router or a firewall.
+    #[arg(long)]
+    refusals: bool,
     /// Runs only these topologies, named as in the report, such as `cut12-cut13,cut12-hung1`.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     only: Vec<String>,
@@ -78,7 +81,12 @@ impl Arguments {
     }
 
     fn topologies(&self, voters: u64) -> io::Result<Vec<Topology>> {
-        let mut topologies = Topology::all(voters, self.node_faults || !self.only.is_empty());
+        let extras = Extras {
+            node_faults: self.node_faults || !self.only.is_empty(),
+            refusals: self.refusals || !self.only.is_empty(),
+        };
+        let mut topologies = Topology::all(voters, extras);
+
         let is_known = |name: &String| topologies.iter().any(|topology| topology.name() == *name);
         if let Some(name) = self.only.iter().find(|name| !is_known(name)) {
             let what = format!(

@@ -25,6 +25,10 @@ const LEGEND: &str = r#"<p class="legend">
 <p class="legend">A name lists what is broken, and an arrow shows what still works: <b>cut12</b> blocks both directions between nodes 1 and 2,
 while <b>oneway12</b> blocks only messages from 1 to 2, and so leaves an arrow from 2 to 1.</p>"#;
 
+const LEGEND_OF_REFUSALS: &str = r#"<p class="legend">
+<span><svg viewBox="0 0 30 24"><path class="dials" d="M0 12H28" marker-end="url(#arrow)"/></svg>link that only this end can open</span>
+With <b>refuse12</b>, node 2 refuses connections from node 1. Two nodes that refuse each other have no link.</p>"#;
+
 const ARROW: &str = r#"<svg class="defs"><marker id="arrow" viewBox="0 0 6 6" refX="5" refY="3" markerWidth="5" markerHeight="5" orient="auto"><path d="M0 0L6 3L0 6z"/></marker></svg>"#;
 
 pub(super) fn render(summary: &Summary<'_>) -> String {
@@ -42,6 +46,8 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
         );
         format!("<li><a href=\"#{name}\">{name}</a>: {why} <code>{file}</code></li>")
     });
+    let has_refusals = summary.runs.iter().any(|run| !run.topology.refused.is_empty());
+    let more_legend = if has_refusals { LEGEND_OF_REFUSALS } else { "" };
     [
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">".to_owned(),
         "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">".to_owned(),
@@ -63,7 +69,7 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
             section("Agreement", &summary.agreement()),
             section(heading, &worst.lines())
         ),
-        format!("<ul>{}</ul>\n{LEGEND}", String::from_iter(failures)),
+        format!("<ul>{}</ul>\n{LEGEND}{more_legend}", String::from_iter(failures)),
         format!(
             "<div class=\"cards\">\n{}</div>",
             String::from_iter(summary.runs.iter().map(card))
@@ -145,15 +151,18 @@ fn graph(topology: &Topology, leader: Option<u64>) -> String {
             y2 - dy
         )
     };
-    let works = |from, to| !topology.blocked.contains(&(from, to));
-    let link = |(a, b): (u64, u64)| {
-        const ONE_WAY: &str = "class=\"link\" marker-end=\"url(#arrow)\"";
-        match (works(a, b), works(b, a)) {
-            (true, true) => line(a, b, "class=\"link\""),
-            (true, false) => line(a, b, ONE_WAY),
-            (false, true) => line(b, a, ONE_WAY),
-            (false, false) => line(a, b, "class=\"cut\""),
-        }
+    let works = |from, to| !topology.blocked.contains(&(from, to)) && !topology.refused.contains(&(from, to));
+    let class = if topology.refused.is_empty() {
+        "link"
+    } else {
+        "dials"
+    };
+    let one_way = format!("class=\"{class}\" marker-end=\"url(#arrow)\"");
+    let link = |(a, b): (u64, u64)| match (works(a, b), works(b, a)) {
+        (true, true) => line(a, b, "class=\"link\""),
+        (true, false) => line(a, b, &one_way),
+        (false, true) => line(b, a, &one_way),
+        (false, false) => line(a, b, "class=\"cut\""),
     };
     let node = |node: u64| {
         let (x, y) = place(node);

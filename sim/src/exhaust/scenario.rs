@@ -195,6 +195,7 @@ impl Template {
         let mut case = self.case.clone();
         let mut faults = Vec::from_iter(topology.cuts().map(|(a, b)| Fault::Cut(a, b)));
         faults.extend(topology.one_way().map(|(from, to)| Fault::OneWay(from, to)));
+        faults.extend(topology.refused.iter().map(|&(from, to)| Fault::Refuse(from, to)));
         faults.extend(topology.fault.map(|(fault, node)| match fault {
             NodeFault::Dead => Fault::crash(node, None),
             NodeFault::Paused => Fault::Pause(node, end_ms - start_ms),
@@ -231,6 +232,7 @@ impl Template {
 
 #[cfg(test)]
 mod tests {
+    use super::super::topology::Extras;
     use super::*;
 
     #[test]
@@ -246,7 +248,7 @@ mod tests {
         for file in [None, Some(with_program), Some(with_trade)] {
             let template = Template::new(file, None, Some(3), None, &[]).expect("a valid scenario");
             assert_eq!(template.has_dropped, file.is_some());
-            for topology in Topology::all(3, true) {
+            for topology in Topology::all(3, Extras::ALL) {
                 let case = template.scenario(&topology);
                 assert_eq!(RunSpec::parse("failed.toml", &case.to_toml()), Ok(case));
             }

@@ -121,6 +121,7 @@ impl Run {
         json!({
             "name": topology.name(),
             "blocked": topology.blocked,
+            "refused": topology.refused,
             "fault": topology.fault.map(|(fault, node)| json!({"node": node, "is": fault})),
             "ok": self.failure.is_none(),
             "why": self.failure.as_ref().map(|(why, _)| why),
@@ -213,18 +214,20 @@ impl Summary<'_> {
         let count = |has: fn(&Topology) -> bool| self.runs.iter().filter(|run| has(&run.topology)).count();
         let faulty = count(|topology| topology.fault.is_some());
         let one_way = count(|topology| topology.fault.is_none() && topology.one_way().count() > 0);
+        let refusing = count(|topology| topology.fault.is_none() && !topology.refused.is_empty());
         let mut notes = vec![format!(
             "Each began with node 1 as the leader, lasted {}, and was then healed. The seed was {}.",
             duration(end_ms - start_ms),
             case.seed
         )];
-        if one_way + faulty > 0 {
+        if one_way + refusing + faulty > 0 {
             let kinds = [
                 (
-                    self.runs.len() - one_way - faulty,
+                    self.runs.len() - one_way - refusing - faulty,
                     "had links that work both ways or not at all",
                 ),
                 (one_way, "had one-way links"),
+                (refusing, "had refused connections"),
                 (faulty, "had a faulty node"),
             ];
             let kinds = kinds.iter().filter(|(count, _)| *count > 0);

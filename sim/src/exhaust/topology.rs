@@ -55,57 +55,61 @@ impl NodeFault {
     }
 }
 
+/// What is listed besides the patterns of blocked links.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Extras {
+    pub(super) node_faults: bool,
+    pub(super) refusals: bool,
+}
+
+#[cfg(test)]
+impl Extras {
+    pub(super) const ALL: Extras = Extras {
+        node_faults: true,
+        refusals: true,
+    };
+}
+
+/// Directions between nodes, as `(from, to)`.
+type Directions = BTreeSet<(u64, u64)>;
+
 /// The links that work among the voters `1..=voters`, and at most one faulty node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Topology {
     pub(super) voters: u64,
     pub(super) fault: Option<(NodeFault, u64)>,
-    /// The directions in which nothing passes, as `(from, to)`.
-    pub(super) blocked: BTreeSet<(u64, u64)>,
+    /// The directions in which nothing passes.
+    pub(super) blocked: Directions,
+    /// The directions in which connections are refused. They aren't combined with blocked ones: two nodes that refuse each other
+    /// have no link either.
+    pub(super) refused: Directions,
 }
 
 impl Topology {
     /// All topologies, the simplest first.
-    pub(super) fn all(voters: u64, with_node_faults: bool) -> Vec<Topology> {
-        let pairs = Vec::from_iter((1..=voters).flat_map(|a| (a + 1..=voters).map(move |b| (a, b))));
-        // The directions in each group are blocked together.
-        let groups: Vec<Vec<(u64, u64)>> = match voters <= MAX_ONE_WAY_VOTERS {
-            true => pairs
-                .iter()
-                .flat_map(|&(a, b)| [vec![(a, b)], vec![(b, a)]])
-                .collect(),
-            false => pairs.iter().map(|&(a, b)| vec![(a, b), (b, a)]).collect(),
-        };
+    pub(super) fn all(voters: u64, extras: Extras) -> Vec<Topology> {
         let mut faults = vec![None];
-        if with_node_faults {
+        if extras.node_faults {
             let on_either_role = |fault| [Some((fault, LEADER)), Some((fault, LEADER + 1))];
             faults.extend(NodeFault::ALL.into_iter().flat_map(on_either_role));
         }
+
         let namings = namings(voters);
-        let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut all = Vec::new();
+        let mut seen = BTreeSet::new();
         for fault in faults {
-            let silent = fault.filter(|(fault, _)| fault.is_silent()).map(|(_, node)| node);
-            for bits in 0..1u32 << groups.len() {
-                let chosen = groups
-                    .iter()
-                    .enumerate()
-                    .filter(|(bit, _)| (bits >> bit) & 1 == 1);
-                let blocked = chosen.flat_map(|(_, group)| group).copied();
-                let matters = |&(a, b): &(u64, u64)| silent != Some(a) && silent != Some(b);
-                let topology = Topology {
-                    voters,
-                    fault,
-                    blocked: blocked.filter(matters).collect(),
-                };
+            for topology in Topology::with_fault(voters, fault, extras) {
                 if !seen.contains(&topology) {
                     seen.extend(namings.iter().map(|naming| topology.renamed(naming)));
                     all.push(topology);
                 }
             }
         }
+
         all.sort_by_key(|topology| {
             (
                 topology.fault,
+                topology.refused.len(),
                 topology.one_way().count() > 0,
                 topology.blocked.len(),
             )
@@ -113,12 +117,41 @@ impl Topology {
         all
     }
 
+    /// The topologies with one fault, under every numbering of the nodes.
+    fn with_fault(voters: u64, fault: Option<(NodeFault, u64)>, extras: Extras) -> Vec<Topology> {
+        let silent = fault.filter(|(fault, _)| fault.is_silent()).map(|(_, node)| node);
+        let without_silent = |mut directions: Directions| {
+            directions.retain(|&(a, b)| silent != Some(a) && silent != Some(b));
+            directions
+        };
+        let intact = Topology {
+            voters,
+            fault,
+            blocked: Directions::new(),
+            refused: Directions::new(),
+        };
+
+        let mut topologies = Vec::from_iter(unions(&blocked_together(voters)).map(|blocked| Topology {
+            blocked: without_silent(blocked),
+            ..intact.clone()
+        }));
+        if extras.refusals {
+            topologies.extend(unions(&refused_together(voters)).map(|refused| Topology {
+                refused: without_silent(refused),
+                ..intact.clone()
+            }));
+        }
+        topologies
+    }
+
     fn renamed(&self, naming: &[u64]) -> Topology {
         let name = |node: u64| naming[node as usize - 1];
+        let rename = |directions: &Directions| directions.iter().map(|&(a, b)| (name(a), name(b))).collect();
         Topology {
             voters: self.voters,
             fault: self.fault.map(|(fault, node)| (fault, name(node))),
-            blocked: self.blocked.iter().map(|&(a, b)| (name(a), name(b))).collect(),
+            blocked: rename(&self.blocked),
+            refused: rename(&self.refused),
         }
     }
 
@@ -138,12 +171,51 @@ impl Topology {
     pub(super) fn name(&self) -> String {
         let mut parts = Vec::from_iter(self.cuts().map(|(a, b)| format!("cut{a}{b}")));
         parts.extend(self.one_way().map(|(from, to)| format!("oneway{from}{to}")));
+        parts.extend(self.refused.iter().map(|(from, to)| format!("refuse{from}{to}")));
         parts.extend(self.fault.map(|(fault, node)| format!("{}{node}", fault.name())));
         match parts.is_empty() {
             true => "intact".to_owned(),
             false => parts.join("-"),
         }
     }
+}
+
+/// The groups of directions that are blocked together: single ones among few voters, and otherwise whole links.
+fn blocked_together(voters: u64) -> Vec<Directions> {
+    let pairs = (1..=voters).flat_map(|a| (a + 1..=voters).map(move |b| (a, b)));
+    if voters > MAX_ONE_WAY_VOTERS {
+        return pairs.map(|(a, b)| [(a, b), (b, a)].into()).collect();
+    }
+
+    let directions = pairs.flat_map(|(a, b)| [(a, b), (b, a)]);
+    directions.map(|direction| [direction].into()).collect()
+}
+
+/// The groups of directions that are refused together: single ones among few voters, and otherwise all that lead to one node, as
+/// behind a router. Five voters would have over 40,000 patterns of single ones.
+fn refused_together(voters: u64) -> Vec<Directions> {
+    if voters <= MAX_ONE_WAY_VOTERS {
+        return blocked_together(voters);
+    }
+
+    let towards = |to: u64| {
+        (1..=voters)
+            .filter(|from| *from != to)
+            .map(|from| (from, to))
+            .collect()
+    };
+    (1..=voters).map(towards).collect()
+}
+
+/// The union of each choice of these groups, including the empty one.
+fn unions(groups: &[Directions]) -> impl Iterator<Item = Directions> {
+    (0..1u32 << groups.len()).map(move |bits| {
+        let chosen = groups
+            .iter()
+            .enumerate()
+            .filter(|(bit, _)| (bits >> bit) & 1 == 1);
+        chosen.flat_map(|(_, group)| group).copied().collect()
+    })
 }
 
 /// Every renaming that leaves the leader its name, as the list of the new names of nodes 1, 2 and so on.
@@ -160,27 +232,53 @@ fn namings(voters: u64) -> Vec<Vec<u64>> {
 mod tests {
     use super::*;
 
+    const NODE_FAULTS: Extras = Extras {
+        node_faults: true,
+        refusals: false,
+    };
+
     /// The expected numbers follow from Burnside's lemma.
     #[test]
     fn each_topology_is_listed_once_up_to_renaming() {
         for (voters, two_way, links_only, with_faults) in
             [(3, 6, 36, 450), (4, 20, 20, 280), (5, 90, 90, 1_472)]
         {
-            let all = Topology::all(voters, false);
+            let all = Topology::all(voters, Extras::default());
             let symmetric = all.iter().filter(|topology| topology.one_way().count() == 0);
             assert_eq!((symmetric.count(), all.len()), (two_way, links_only));
             assert_eq!(all[0].name(), "intact");
 
-            let all = Topology::all(voters, true);
+            let all = Topology::all(voters, NODE_FAULTS);
             let names = BTreeSet::from_iter(all.iter().map(Topology::name));
             assert_eq!((all.len(), names.len()), (with_faults, with_faults));
         }
     }
 
     #[test]
+    fn refusals_add_every_pattern_of_three_voters_and_every_choice_of_routers_among_more() {
+        let extras = Extras {
+            node_faults: false,
+            refusals: true,
+        };
+        let refusals = |voters| {
+            let mut all = Topology::all(voters, extras);
+            all.retain(|topology| !topology.refused.is_empty());
+            all
+        };
+        assert_eq!([3, 4, 5].map(|voters| refusals(voters).len()), [35, 7, 9]);
+        assert_eq!(refusals(4)[0].name(), "refuse21-refuse31-refuse41");
+
+        let mut patterns = BTreeSet::new();
+        for topology in refusals(3) {
+            patterns.extend(namings(3).iter().map(|naming| topology.renamed(naming).refused));
+        }
+        assert_eq!(patterns.len(), 63);
+    }
+
+    #[test]
     fn the_links_of_a_dead_or_paused_node_are_ignored() {
         let with = |fault| {
-            let all = Topology::all(4, true).into_iter();
+            let all = Topology::all(4, NODE_FAULTS).into_iter();
             Vec::from_iter(
                 all.filter(|topology| topology.fault == Some(fault))
                     .map(|topology| topology.name()),

@@ -48,6 +48,7 @@ impl Fault {
         match self {
             Fault::Bridge(node)
             | Fault::Undiallable(node)
+            | Fault::NoCallBacks(node)
             | Fault::Line(node, ..)
             | Fault::LoseFile(node, _)
             | Fault::ShortenFile(node, _)

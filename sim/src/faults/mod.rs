@@ -173,6 +173,8 @@ pub enum Fault {
     TunnelMtu(BTreeSet<u64>, u64),
     /// Resets the connections between two nodes, and refuses new ones from the first to the second. It ends as a partition does.
     Refuse(u64, u64),
+    /// The node's call-backs are lost, so a peer that can't dial it gets no connection, as with release 0.9.0. It ends as a partition does.
+    NoCallBacks(u64),
 }
 
 /// A kind of durable file.
@@ -325,6 +327,7 @@ impl fmt::Display for Fault {
                 "for {ms} ms the leader reaches only one node, which the others need for a majority"
             ),
             Fault::Undiallable(node) => write!(f, "n{node} can't be dialled"),
+            Fault::NoCallBacks(node) => write!(f, "n{node}'s call-backs are lost"),
             Fault::UndiallableLeader(ms) => write!(f, "the leader can't be dialled for {ms} ms"),
             Fault::Line(node, property, value) => {
                 write!(f, "the {property} of n{node} is {}", property.format(*value))

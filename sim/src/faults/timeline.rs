@@ -128,6 +128,8 @@ pub struct Topology {
     pub(crate) stalled: BTreeSet<u64>,
     /// The pairs of nodes in which the first can get no response from the second.
     pub(crate) blocked: BTreeSet<(u64, u64)>,
+    /// The nodes that clients can't reach, although their peers may.
+    pub(crate) undiallable: BTreeSet<u64>,
 }
 
 impl Topology {

@@ -61,7 +61,10 @@ fn report(command: &mut Command, code: i32) -> Value {
 fn gate_the_example_gives_the_simulators_bills_on_real_processes() {
     // A busy machine can stall the nodes for longer than the example allows.
     let example = include_str!("../../../sim/scenarios/ppa-partition.toml");
-    let scenario = example.replace("resume within 3s", "resume within 10m");
+    let scenario = example.replace(
+        "resume within 3s",
+        "resume within 10m\", \"certificates within 10m",
+    );
     let folder = folder_with(&scenario);
 
     let result = chaos(folder.path(), "s.toml --html run.html", 0);

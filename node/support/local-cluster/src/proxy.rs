@@ -1,7 +1,8 @@
 //! A TCP proxy in front of the nodes' peer ports that can cut, delay, throttle or reset each direction of each link.
 //!
 //! There is one listener per node. It reads the caller's id from a connection's first frame, raft's hello: 8 bytes of frame
-//! header, 6 of magic, 2 of version, 1 of lane, 32 of cluster, then `from` and `to`, 8 bytes big-endian each.
+//! header, 6 of magic, 2 of version, 1 of lane, 32 of cluster, then `from` and `to`, 8 bytes big-endian each. A call-back begins with
+//! a frame of that shape too, so a refusal concerns the node that dials, whichever node asked for the connection.
 //!
 //! As on a real network, cutting one direction holds its bytes (and a close) on all connections between the two nodes, and
 //! delivers them when the cut ends. A proxy can't drop or reorder bytes; that takes network namespaces.

@@ -114,6 +114,9 @@ pub struct Lasting {
     pub is_wide_area: bool,
     /// For any timing: the time limits, in per cent of the usual ones. It takes precedence over `is_wide_area`.
     pub limits_percent: Option<u64>,
+    /// The nodes that no client can reach. They count towards a majority, but no write ever gets an answer from them.
+    #[doc(hidden)]
+    pub closed_to_clients: BTreeSet<u64>,
     current: Current,
     newest_block: Option<u64>,
     periods: Vec<Period>,
@@ -244,10 +247,13 @@ impl Lasting {
     }
 
     /// Some nodes of a linked majority may lack their link to the leader, so only a failure on all of them is a violation.
+    /// A node that is closed to clients can't give up on a write, and must not excuse the others.
     fn stalled_writes(&self) -> Option<String> {
         let now = &self.current;
         let due_ms = now.since_ms + self.write_limits_ms().0;
-        let is_failing = |node| now.failing.get(&node).is_some_and(|sent_ms| *sent_ms >= due_ms);
+        let has_given_up = |node| now.failing.get(&node).is_some_and(|sent_ms| *sent_ms >= due_ms);
+        let is_failing = |node| has_given_up(node) || self.closed_to_clients.contains(&node);
+
         (now.situation.is_predictable() && now.situation.has_linked_majority(is_failing)).then(|| {
             format!(
                 "a healthy majority has been linked since {} ms, but no write was acknowledged after {} ms; {} gave up on writes",
@@ -427,6 +433,18 @@ mod tests {
         }
         let writes = lasting.periods()[0].writes;
         assert!(writes.promised && !writes.went_on);
+    }
+
+    #[test]
+    fn a_node_that_is_closed_to_clients_does_not_excuse_its_majority() {
+        let mut lasting = begun(Situation::with(3, &[], &[(1, Condition::Unreachable)]));
+        lasting.closed_to_clients.insert(3);
+
+        lasting.note(write(3, 16_000, Unanswered));
+        assert!(broken(&mut lasting, sample(17_000, 10, 5)).is_empty());
+
+        lasting.note(write(2, 16_000, GivenUp));
+        assert_eq!(broken(&mut lasting, sample(17_000, 10, 5)), [WRITES]);
     }
 
     #[test]

@@ -28,9 +28,9 @@ pub fn certificates_ms(voters: usize) -> u64 {
 /// The state of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// It runs, is honest, accepts connections and has a sound disk.
+    /// It runs, is honest and has a sound disk. It need not accept connections.
     Healthy,
-    /// Its peers get no response, because it is down, paused, undiallable or incompatible.
+    /// Its peers get no response, because it is down, paused or incompatible.
     Unreachable,
     /// Its disk hangs, which it tells its peers.
     Hung,
@@ -68,7 +68,7 @@ pub enum Grade {
 pub struct Situation {
     /// Empty while no promise can be judged, as during a change of voters.
     pub voters: BTreeMap<u64, Condition>,
-    /// The pairs of voters, the lower id first, whose link is cut in at least one direction.
+    /// The pairs of voters, the lower id first, whose link is cut in at least one direction, or of which neither can dial the other.
     pub cuts: BTreeSet<(u64, u64)>,
     /// The grade of the worst link between two voters.
     pub network: Grade,

@@ -162,7 +162,7 @@ fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
 }
 
 /// For each block with seals: the time from when a node first had it until a node had its certificate, or until `end_ms`.
-fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
+pub(super) fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
     let (mut waits, mut made_ms, mut certified) = (Vec::new(), BTreeMap::new(), 0);
     for event in events.iter().filter(|event| event.at_ms < end_ms) {
         match event.what {

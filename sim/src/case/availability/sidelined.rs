@@ -123,8 +123,8 @@ fn possible_leaders(topology: &Topology) -> Vec<u64> {
     voters.iter().copied().filter(can_lead).collect()
 }
 
-/// The nodes that the leader doesn't reach, or between two leaders those that no possible one reaches. Returns `None` if no node could
-/// lead.
+/// The nodes that clients can't dial, and those that the leader doesn't reach, or between two leaders that no possible one reaches.
+/// Returns `None` if no node could lead.
 fn sidelined_nodes(topology: &Topology, roles: &Roles) -> Option<BTreeSet<u64>> {
     let leaders = match roles.leader(topology) {
         Some((leader, _)) => vec![leader],
@@ -137,6 +137,7 @@ fn sidelined_nodes(topology: &Topology, roles: &Roles) -> Option<BTreeSet<u64>> 
     let mut nodes = topology.stalled.clone();
     nodes.extend(topology.blocked.iter().map(|(_, to)| *to));
     nodes.retain(|node| !leaders.iter().any(|leader| topology.reaches(*leader, *node)));
+    nodes.extend(&topology.undiallable);
     Some(nodes)
 }
 
@@ -156,6 +157,7 @@ mod tests {
                 voters: vec![[1, 2, 3].into()],
                 stalled: BTreeSet::new(),
                 blocked: links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]).collect(),
+                ..Topology::default()
             })),
         };
         let role = |at_ms, node, role, term| Event {
@@ -207,7 +209,7 @@ mod tests {
             what: EventKind::Topology(Box::new(Topology {
                 voters: vec![[1, 2, 3].into()],
                 stalled: nodes.iter().copied().collect(),
-                blocked: BTreeSet::new(),
+                ..Topology::default()
             })),
         }));
 

@@ -496,6 +496,7 @@ mod tests {
             voters: vec![[1, 2, 3].into()],
             stalled: stalled.iter().copied().collect(),
             blocked: blocked.iter().map(|node| (1, *node)).collect(),
+            ..Topology::default()
         };
         event(at_ms, Origin::World, EventKind::Topology(Box::new(topology)))
     }

@@ -1,9 +1,10 @@
-//! Evaluates the expectations that limit an outage or a counter.
+//! Evaluates the expectations that limit an outage, the wait for a certificate, or a counter.
 
 use checkers::coverage;
 use checkers::wording::{counted, list};
 
 use crate::case::RunSpec;
+use crate::case::availability::certificate_waits;
 use crate::case::availability::outage::{has_test_writes, steps_that_struck, tick_waits};
 use crate::case::availability::sidelined::{self, Sidelined};
 use crate::case::report::Report;
@@ -154,6 +155,42 @@ fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ver
             duration(*at_ms)
         )),
     }
+}
+
+/// Checks that no block with seals from before `faults_end_ms` waited longer than `within_ms` for its certificate. A wait that outlasts
+/// the faults counts in full.
+pub(super) fn check_certificates(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
+    let end_ms = events.last().map_or(0, |event| event.at_ms + 1);
+    let mut waits = certificate_waits(events, end_ms);
+    waits.retain(|wait| wait.from_ms < faults_end_ms);
+    let Some(worst) = longest(&waits) else {
+        return Verdict::NotChecked("nothing was sealed".into());
+    };
+
+    let waited = format!("{}, from {}", duration(worst.ms), duration(worst.from_ms));
+    if worst.ms > within_ms {
+        return Verdict::wrong(format!("a seal had no certificate for {waited}"));
+    }
+    if waits.iter().any(|wait| wait.ongoing) {
+        return Verdict::NotChecked("the run ended while a seal was waiting".into());
+    }
+
+    // A fault that stops all sealing leaves only the seals from before it, which say nothing about it.
+    let steps = steps_that_struck(events, faults_end_ms);
+    let last_fault = steps.iter().rfind(|(.., is_fault)| *is_fault);
+    if let Some((fault_ms, ..)) = last_fault
+        && waits.iter().all(|wait| wait.from_ms + wait.ms < *fault_ms)
+    {
+        return Verdict::NotChecked(format!(
+            "nothing was sealed after {}",
+            describe_step(&steps, *fault_ms)
+        ));
+    }
+
+    Verdict::Met(format!(
+        "{}; the longest wait was {waited}",
+        counted(waits.len() as u64, "block(s) with seals")
+    ))
 }
 
 /// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
@@ -310,6 +347,42 @@ mod tests {
         let events = events.map(|(at_ms, what)| Event { at_ms, who, what });
         assert_eq!(steps_that_struck(&events[..1], 9_000).len(), 1);
         assert_eq!(steps_that_struck(&events, 9_000), []);
+    }
+
+    /// Judges blocks, each with the times of its creation and its certificate, after a partition at 1 s in a run of 20 s.
+    fn judge_blocks(blocks: &[(u64, Option<u64>)], within_ms: u64) -> Verdict {
+        let mut events = vec![(1_000, EventKind::Fault(Fault::Ring)), (20_000, EventKind::Quiet)];
+        for (index, (made_ms, certified_ms)) in (1..).zip(blocks) {
+            let block = EventKind::NewestBlock {
+                index,
+                digest: String::new(),
+                new_seals: 1,
+            };
+            events.push((*made_ms, block));
+            events.extend(certified_ms.map(|at_ms| (at_ms, EventKind::Certified(index, index))));
+        }
+        events.sort_by_key(|(at_ms, _)| *at_ms);
+
+        let who = Origin::World;
+        let events = Vec::from_iter(events.into_iter().map(|(at_ms, what)| Event { at_ms, who, what }));
+        check_certificates(&events, within_ms, 9_000)
+    }
+
+    #[test]
+    fn the_wait_for_a_certificate_counts_in_full_and_needs_a_seal_after_the_fault() {
+        for (blocks, within_ms, expected) in [
+            (&[(2_000, Some(5_000))][..], 3_000, "met"),
+            (&[(2_000, Some(5_001))], 3_000, "violated"),
+            (&[(8_000, Some(12_000))], 3_000, "violated"),
+            (&[(8_000, None)], 3_000, "violated"),
+            (&[(8_000, None)], 60_000, "not checked"),
+            // The final checks seal too, amid faults of their own.
+            (&[(2_000, Some(2_010)), (9_000, Some(19_000))], 3_000, "met"),
+            (&[(500, Some(510))], 3_000, "not checked"),
+            (&[], 3_000, "not checked"),
+        ] {
+            assert_eq!(judge_blocks(blocks, within_ms).status(), expected, "{blocks:?}");
+        }
     }
 
     #[test]

@@ -14,7 +14,7 @@ use self::evaluate::{
     check_acknowledges, check_acknowledges_none, check_all_certified, check_caught_up,
     check_leader_after_heal, check_leads, check_minority_refuses, check_response_time, first_event,
 };
-use self::limits::{check_at_most, check_writes_resume, unknown_counter};
+use self::limits::{check_at_most, check_certificates, check_writes_resume, unknown_counter};
 use super::RunSpec;
 use super::guarantees::Guarantees;
 use super::verdict::Verdict;
@@ -97,7 +97,7 @@ pub const SENTENCES: [&str; 15] = [
 ];
 
 /// The other templates. They are separate because the length of [`SENTENCES`] is part of its public type.
-const MORE_SENTENCES: &str = "at most N of COUNT; node N refuses a forgery of node N; writes resume within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
+const MORE_SENTENCES: &str = "at most N of COUNT; node N refuses a forgery of node N; writes resume within TIME; certificates within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
 
 /// An expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,6 +151,8 @@ pub enum Expect {
     /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a [`Case`](super::Case) holds it
     /// in this form.
     Program(Box<ProgramSpec>),
+    /// No seal that is made before the scenario ends waits longer than this many milliseconds for its certificate.
+    CertificatesWithin(u64),
 }
 
 impl fmt::Display for Expect {
@@ -182,6 +184,7 @@ impl fmt::Display for Expect {
             Expect::AtLeast(n, counter) => write!(f, "at least {n} of {counter}"),
             Expect::AtMost(n, counter) => write!(f, "at most {n} of {counter}"),
             Expect::WritesResume(ms) => write!(f, "writes resume within {}", duration(*ms)),
+            Expect::CertificatesWithin(ms) => write!(f, "certificates within {}", duration(*ms)),
             Expect::Program(_) => f.write_str("every program succeeds"),
             Expect::Community(expectation) => f.write_str(&expectation.sentence),
         }
@@ -255,6 +258,7 @@ impl Expect {
                 }
             }
             ["writes", "resume", "within", within] => Expect::WritesResume(time(within)?),
+            ["certificates", "within", within] => Expect::CertificatesWithin(time(within)?),
             ["bill", "of", ..] | ["delivery", "from", ..] => {
                 return Err(format!(
                     "`{sentence}` needs a trade; expected a scenario with the lists `meter` and `ppa`, or with a [community]"
@@ -319,7 +323,9 @@ impl Expect {
                 end_ms >= case.duration_ms + if verdict.is_met() { 0 } else { *ms }
             }
             Expect::AtMost(..) => verdict.is_violated(),
-            Expect::WritesResume(_) => verdict.is_violated() || reached(u64::MAX),
+            Expect::WritesResume(_) | Expect::CertificatesWithin(_) => {
+                verdict.is_violated() || reached(u64::MAX)
+            }
             // It has already taken an early end into account.
             Expect::Community(_) => true,
             // The others are about the final state.
@@ -390,6 +396,7 @@ impl Expect {
             }
             Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
             Expect::WritesResume(ms) => check_writes_resume(events, *ms, case.duration_ms),
+            Expect::CertificatesWithin(ms) => check_certificates(events, *ms, case.duration_ms),
             Expect::Community(expectation) => expectation.verdict(case, report),
             Expect::AtLeast(n, counter) => {
                 let mut counts = report.counts.iter().chain(&report.reached);
@@ -428,6 +435,7 @@ mod tests {
             "at least 100 of answered by a retry",
             "at most 0 of unknown",
             "writes resume within 2s",
+            "certificates within 10s",
         ] {
             assert_eq!(
                 Expect::read(sentence, 5, &|node| node <= 5).unwrap().to_string(),
@@ -439,6 +447,7 @@ mod tests {
             "luck",
             "alarm on node 6",
             "leader within 3 of heal",
+            "certificates within 10",
             "node 1 acknowledges no writes between 9s and 5s",
             "at least many of done",
             "bill of ann is 0.96",

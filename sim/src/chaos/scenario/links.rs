@@ -193,11 +193,17 @@ impl Links {
         }
     }
 
-    /// The pairs of nodes in which the first gets no response from the second.
+    /// The pairs of nodes in which the first gets no response from the second. A refused node is called back, unless it refuses too.
     pub(super) fn unanswered(&self) -> BTreeSet<Direction> {
+        let is_refused = |from, to| {
+            self.cuts
+                .iter()
+                .any(|(fault, _)| *fault == Fault::Refuse(from, to))
+        };
+
         let mut pairs = self.blocked();
-        for (fault, _) in &self.cuts {
-            if let Fault::Refuse(from, to) = *fault {
+        for (from, to) in self.directions() {
+            if is_refused(from, to) && is_refused(to, from) {
                 pairs.insert((from, to));
             }
         }

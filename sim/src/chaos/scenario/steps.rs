@@ -209,6 +209,7 @@ impl Steps {
             stalled: voters.iter().copied().filter(is_stalled).collect(),
             blocked: self.links.unanswered(),
             voters: vec![voters],
+            ..Topology::default()
         };
         if topology == self.recorded_topology {
             return;

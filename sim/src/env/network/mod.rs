@@ -10,6 +10,7 @@
 //!
 //! Not modelled: congestion control, DNS (an address is `ip:port`, one IP per machine), and shutting down the read half.
 
+mod call_back;
 mod grade;
 mod handle;
 mod lines;
@@ -63,6 +64,8 @@ struct NetState {
     undiallable: BTreeSet<IpAddr>,
     /// The pairs of machines in which the second refuses connections from the first.
     refusals: BTreeSet<(IpAddr, IpAddr)>,
+    /// Machines whose call-backs are lost; see [`call_back`].
+    without_call_backs: BTreeSet<IpAddr>,
     conns: BTreeMap<ConnId, Conn>,
     next_conn: ConnId,
     /// Packets in flight, ordered by arrival time and then by the order of sending.
@@ -193,6 +196,7 @@ impl SimNet {
             sites: BTreeMap::new(),
             undiallable: BTreeSet::new(),
             refusals: BTreeSet::new(),
+            without_call_backs: BTreeSet::new(),
             conns: BTreeMap::new(),
             next_conn: 0,
             queue: BTreeMap::new(),
@@ -317,8 +321,10 @@ impl SimNet {
         self.0.lock().refusals = refusals;
     }
 
-    pub(crate) fn is_refused(&self, from: IpAddr, to: IpAddr) -> bool {
-        self.0.lock().refusals.contains(&(from, to))
+    /// Whether `to` takes connections from `from`. A cut may still keep them from arriving.
+    pub(crate) fn admits(&self, from: IpAddr, to: IpAddr) -> bool {
+        let state = self.0.lock();
+        !state.undiallable.contains(&to) && !state.refusals.contains(&(from, to))
     }
 
     /// Places `machine` beside the node `site`: its traffic with other nodes takes that node's links, with their cuts and delays.

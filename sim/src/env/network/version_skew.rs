@@ -4,9 +4,9 @@
 //! then refuses the other as incompatible. All other traffic, including HTTP, is unchanged.
 
 /// The size of a frame header: the body's length and checksum.
-const HEADER_LEN: usize = 8;
+pub(super) const HEADER_LEN: usize = 8;
 /// The prefix of a hello. The oldest and the newest supported version follow, two bytes each.
-const MAGIC: &[u8] = b"GSPEER";
+pub(super) const MAGIC: &[u8] = b"GSPEER";
 
 /// If `bytes` starts with a hello frame, increments both of its versions. A hello is always sent in a single write.
 pub(super) fn raise(bytes: &mut [u8]) {

@@ -146,6 +146,7 @@ impl World {
             Fault::Heal => {
                 self.cuts.clear();
                 self.update_undiallable();
+                self.update_call_backs();
                 self.update_refusals();
                 self.update_tunnels();
                 self.net.heal(|_, _| true);
@@ -155,6 +156,10 @@ impl World {
             Fault::Undiallable(_) => {
                 self.cut(fault, []);
                 self.update_undiallable();
+            }
+            Fault::NoCallBacks(_) => {
+                self.cut(fault, []);
+                self.update_call_backs();
             }
             Fault::Refuse(from, to) => {
                 self.cut(fault, []);

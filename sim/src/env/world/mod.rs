@@ -490,11 +490,25 @@ impl World {
     }
 
     fn update_undiallable(&self) {
-        let machines = self.cuts.iter().filter_map(|(fault, _)| match fault {
-            Fault::Undiallable(node) => Some(ip(*node)),
+        let machines = self.undiallable_nodes().into_iter().map(ip);
+        self.net.set_undiallable(machines.collect());
+    }
+
+    /// The nodes that neither peers nor clients can dial.
+    pub(crate) fn undiallable_nodes(&self) -> BTreeSet<u64> {
+        let nodes = self.cuts.iter().filter_map(|(fault, _)| match fault {
+            Fault::Undiallable(node) => Some(*node),
             _ => None,
         });
-        self.net.set_undiallable(machines.collect());
+        nodes.collect()
+    }
+
+    fn update_call_backs(&self) {
+        let machines = self.cuts.iter().filter_map(|(fault, _)| match fault {
+            Fault::NoCallBacks(node) => Some(ip(*node)),
+            _ => None,
+        });
+        self.net.set_without_call_backs(machines.collect());
     }
 
     fn update_refusals(&self) {
@@ -524,6 +538,7 @@ impl World {
         };
         let (_, links) = self.cuts.remove(at);
         self.update_undiallable();
+        self.update_call_backs();
         self.update_refusals();
         self.update_tunnels();
         let others = &self.cuts;

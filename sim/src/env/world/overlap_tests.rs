@@ -34,6 +34,7 @@ const FAULTS: &[&str] = &[
     "do = 'shatter'",
     "do = 'bridge', node = 2",
     "do = 'undiallable', node = 1",
+    "do = 'no-call-backs', node = 1",
     "do = 'isolate-leader'",
     "do = 'undiallable-leader'",
     "do = 'blink-leader'",
@@ -78,6 +79,7 @@ enum Effect {
     /// The node is down or paused.
     Still(u64),
     Undiallable,
+    NoCallBacks,
     Refused,
     /// Node 3 is behind a tunnel.
     Tunnel,
@@ -122,7 +124,8 @@ impl Effects {
             effects.add(Effect::Line(property), net.line(ip(1), property));
         }
         effects.add(Effect::Undiallable, !net.is_diallable(ip(1)));
-        effects.add(Effect::Refused, net.is_refused(ip(1), ip(2)));
+        effects.add(Effect::Refused, !net.admits(ip(1), ip(2)));
+        effects.add(Effect::NoCallBacks, !net.calls_back(ip(1)));
         effects.add(Effect::Tunnel, net.loses_large_packets(ip(3)));
         effects.add(Effect::Link, badness(&net.quality(ip(1), ip(2))));
         effects.add(Effect::SlowNode, world.slow.contains(&1));
@@ -154,6 +157,7 @@ impl Effects {
                     (2..=NODES).for_each(|node| effects.add(Effect::Still(node), true))
                 }
                 Fault::Undiallable(_) | Fault::UndiallableLeader(_) => effects.add(Effect::Undiallable, true),
+                Fault::NoCallBacks(_) => effects.add(Effect::NoCallBacks, true),
                 Fault::Refuse(..) => effects.add(Effect::Refused, true),
                 Fault::Link(.., kind) => effects.add(Effect::Link, badness(&quality(kind))),
                 Fault::Line(_, property, value) => effects.add(Effect::Line(property), value),

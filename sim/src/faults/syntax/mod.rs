@@ -45,7 +45,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 66] = [
+static NAMES: [(&str, Arguments); 67] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -115,6 +115,7 @@ static NAMES: [(&str, Arguments); 66] = [
     ("smooth", NoFields(Fault::Smooth)),
     ("tunnel-mtu", Tunnel),
     ("refuse", Direction(Fault::Refuse)),
+    ("no-call-backs", Nodes(Fault::NoCallBacks)),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -131,7 +132,7 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
         .iter()
         .filter(|(_, takes)| !matches!(takes, Line(property) if property.is_wide_area()))
         .map(|(name, _)| *name)
-        .filter(|name| *name != "refuse")
+        .filter(|name| !matches!(*name, "refuse" | "no-call-backs"))
 }
 
 impl Arguments {
@@ -296,6 +297,7 @@ impl Fault {
             | Fault::Ring
             | Fault::Shatter
             | Fault::Undiallable(_)
+            | Fault::NoCallBacks(_)
             | Fault::Refuse(..)
             | Fault::TunnelMtu(..)
             | Fault::Bridge(_) => Some(self.clone().ends()),

@@ -81,7 +81,7 @@ impl<T: Clone + Default + PartialEq> Debounce<T> {
 }
 
 /// Whether two nodes can talk to each other.
-pub(super) fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
+fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     let cuts = world.net().cuts();
     move |a, b| {
         let (a, b) = (host::ip(a), host::ip(b));
@@ -89,11 +89,22 @@ pub(super) fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     }
 }
 
-/// Whether two nodes can talk to each other, whichever of them opens the connection. The promises of progress rely only on such links.
-pub(super) fn fully_connected(world: &World) -> impl Fn(u64, u64) -> bool {
+/// Whether two nodes are linked: packets pass both ways, and one of them can dial the other. The other then gets its connections by
+/// asking for a call-back. The promises of progress rely only on such links.
+pub(super) fn linked(world: &World) -> impl Fn(u64, u64) -> bool {
+    let gets_through = gets_through(world);
+    move |a, b| gets_through(a, b) && gets_through(b, a)
+}
+
+/// Whether the first node can get a connection to the second, by dialling or by being called back.
+pub(super) fn gets_through(world: &World) -> impl Fn(u64, u64) -> bool {
     let connected = connected(world);
-    let is_refused = |from, to| world.net().is_refused(host::ip(from), host::ip(to));
-    move |a, b| connected(a, b) && !is_refused(a, b) && !is_refused(b, a)
+    let net = world.net();
+    move |from, to| {
+        let can_dial = net.admits(host::ip(from), host::ip(to));
+        let is_called_back = net.admits(host::ip(to), host::ip(from)) && net.calls_back(host::ip(to));
+        connected(from, to) && (can_dial || is_called_back)
+    }
 }
 
 /// The largest fully connected set of voters among `nodes` (which must be sorted) that is a majority of every configuration. Ties go

@@ -7,7 +7,7 @@ use checkers::consensus::situation::{Condition, Grade, MAX_SYNC_MS, Situation};
 use server::gateway::{Backend as _, Gateway};
 
 use super::Observer;
-use super::connectivity::fully_connected;
+use super::connectivity::{gets_through, linked};
 use crate::case::timing::limits_percent;
 use crate::env::host::Host;
 use crate::env::world::World;
@@ -66,6 +66,7 @@ impl Observer {
             && lasting.ordered_ms.is_some_and(|at_ms| now <= at_ms + ORDER_MS);
         let checker = &mut lasting.checker;
         checker.limits_percent = Some(limits_percent(self.grace_ms));
+        checker.closed_to_clients = world.undiallable_nodes();
         if has_fault || has_restart || has_transfer || !checker.is_in(&situation) {
             checker.begin(situation, sample);
         }
@@ -124,16 +125,23 @@ impl Observer {
         );
 
         let hosts = Vec::from_iter(world.nodes().iter().filter(|host| voters.contains(&host.id())));
+        let gets_through = gets_through(world);
         let condition = |host: &&Host| {
             let responds = host.is_awake(world.now_ms()) && view.gateway(host.id()).is_some();
-            // A healthy node accepts connections.
-            let refuses_a_peer = hosts
+            // Among several voters, every linked majority has a node that clients can reach.
+            let serves_nobody = voters.len() == 1 && !world.net().is_diallable(host.ip());
+            // Without call-backs, a link may work for only one of its ends. It can then carry entries, but no signatures.
+            let has_half_link = hosts
                 .iter()
-                .any(|peer| world.net().is_refused(peer.ip(), host.ip()));
+                .any(|peer| gets_through(host.id(), peer.id()) && !gets_through(peer.id(), host.id()));
+            let is_called = hosts
+                .iter()
+                .any(|peer| peer.id() != host.id() && gets_through(peer.id(), host.id()));
 
-            let condition = if !responds || host.is_newer() || !world.net().is_diallable(host.ip()) {
+            let condition = if !responds || host.is_newer() || serves_nobody || (has_half_link && !is_called)
+            {
                 Condition::Unreachable
-            } else if doubtful.contains(&host.id()) || !has_sound_disk(host) || refuses_a_peer {
+            } else if doubtful.contains(&host.id()) || !has_sound_disk(host) || has_half_link {
                 Condition::Doubtful
             } else if host.disk().is_hung() {
                 Condition::Hung
@@ -150,7 +158,7 @@ impl Observer {
             };
             (host.id(), condition)
         };
-        let is_linked = fully_connected(world);
+        let is_linked = linked(world);
         let pairs = voters
             .iter()
             .flat_map(|&a| voters.range(a + 1..).map(move |&b| (a, b)));

@@ -40,7 +40,7 @@ use crate::workload::roster;
 
 use self::blocks::Blocks;
 use self::changes::Changes;
-use self::connectivity::{Connectivity, Debounce, fully_connected, largest_majority};
+use self::connectivity::{Connectivity, Debounce, largest_majority, linked};
 use self::hung_disks::HungDisks;
 use self::lasting::LastingWatch;
 use self::topology::TopologyLog;
@@ -521,16 +521,20 @@ impl Observer {
             self.connectivity = Connectivity::default();
             self.configs.clone_from(&status.configs);
         }
+        // The clients' waits prove nothing at a node that they can't reach, so it counts towards a majority but isn't listed.
+        let undiallable = world.undiallable_nodes();
         let majority = |nodes: &[&Host]| {
             let nodes: Vec<u64> = nodes.iter().map(|host| host.id()).collect();
-            largest_majority(&nodes, fully_connected(world), &self.configs)
+            let mut majority = largest_majority(&nodes, linked(world), &self.configs)?;
+            majority.retain(|node| !undiallable.contains(node));
+            (!majority.is_empty()).then_some(majority)
         };
         let mut awake: Vec<&Host> = world.nodes().iter().filter(|host| host.is_awake(now)).collect();
         // Peers reject a node that lost its disk or runs a newer build, and can't commit with one whose syncs take seconds.
         let is_slow =
             |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS || host.disk().is_hung();
         awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
-        awake.retain(|host| world.net().is_diallable(host.ip()) && !self.forgers.contains(&host.id()));
+        awake.retain(|host| !self.forgers.contains(&host.id()));
         // A leader behind an unsupported line can stall even the nodes whose own lines are good. One that loses large packets does so
         // until it gives way, for which the checker of lasting situations has a time limit.
         let has_small_mtu = |node| world.net().loses_large_packets(crate::env::host::ip(node));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::connectivity::{Connectivity, connected};
+use super::connectivity::{Connectivity, gets_through};
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind, Topology};
 
@@ -22,18 +22,16 @@ impl TopologyLog {
                 [] => self.topology.voters.clone(),
                 _ => voters.to_vec(),
             },
+            undiallable: world.undiallable_nodes(),
             ..Topology::default()
         };
-        let connected = connected(world);
+        let gets_through = gets_through(world);
         for to in world.nodes() {
             if !to.is_awake(world.now_ms()) || to.disk().is_hung() {
                 topology.stalled.insert(to.id());
             }
-            let is_diallable = world.net().is_diallable(to.ip());
             for from in world.nodes().iter().filter(|from| from.id() != to.id()) {
-                let is_refused =
-                    world.net().is_refused(from.ip(), to.ip()) || from.is_newer() != to.is_newer();
-                if !is_diallable || is_refused || !connected(from.id(), to.id()) {
+                if from.is_newer() != to.is_newer() || !gets_through(from.id(), to.id()) {
                     topology.blocked.insert((from.id(), to.id()));
                 }
             }
