@@ -20,7 +20,7 @@ use tokio::time::{Instant, Sleep, sleep};
 
 use super::dial::dial;
 use super::frame::Frames;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::{Context, wire};
 use crate::codec;
 use crate::network::BoxStream;

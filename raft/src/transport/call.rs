@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Context;
 use super::dial::dial;
 use super::frame::Frames;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use crate::codec::Reader;
 use crate::error::CallError;
 use crate::service::Service;

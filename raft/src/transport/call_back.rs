@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::frame::{Frames, invalid};
-use super::hello::{self, CallBack, Lane, Ticket};
+use super::handshake::hello::{self, CallBack, Lane, Ticket};
 use super::{Context, wire, within};
 use crate::config::Timing;
 

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use super::append::{AppendLane, Session};
 use super::dial::dial_with;
 use super::frame::Frames;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::leader_failure::BROKEN;
 use super::{Cause, Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;

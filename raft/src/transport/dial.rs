@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::frame::Frames;
-use super::hello::{HELLO_BYTES, Lane};
+use super::handshake::hello::{HELLO_BYTES, Lane};
 use super::{Context, call_back, handshake};
 
 /// The addresses that the application has registered.

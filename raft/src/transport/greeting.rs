@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::Context;
 use super::dial::dial;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use crate::status::Status;
 
 /// The delay before unreachable members are tried again.

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::dial::dial;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::{Context, wire, within};
 use crate::codec;
 use crate::status::Status;

@@ -16,7 +16,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 
 use super::dial::dial;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::{Cause, Context};
 use crate::applier::Applier;
 use crate::types::{LeaderId, TypeConfig, Vote};

@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::dial::dial_with;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::{Context, Stage, wire, within};
 use crate::applier::Applier;
 use crate::status::Status;

@@ -16,7 +16,7 @@ use super::call_back::{self, STANDING};
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
 use super::handshake;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
 use super::snapshot::install::Installer;

@@ -21,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::call_back::{MAX_WAITING, Message, STANDING, ping_interval};
 use super::dial::{Direct, dial_directly};
 use super::frame::{Frames, invalid};
-use super::hello::{self, HELLO_BYTES, Lane, Ticket};
+use super::handshake::hello::{self, HELLO_BYTES, Lane, Ticket};
 use super::server::Server;
 use super::survey::Survey;
 use super::{Context, wire, within};

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::dial::dial_with;
-use super::hello::Lane;
+use super::handshake::hello::Lane;
 use super::{Candidacy, Context, Stage, wire, within};
 use crate::applier::Applier;
 use crate::codec;

@@ -12,13 +12,13 @@ use bytes::Bytes;
 
 use super::dial::dial;
 use super::frame::Frames;
-use super::hello::Lane;
 use super::transfer::{CHUNK, END, FILE, answer, ask, refuse};
 use super::{Context, wire, within};
 use crate::attachments::{
     Attachment, AttachmentGuard, Attachments, Draft, OutgoingFile, Requester, WrongContent,
 };
 use crate::codec;
+use crate::transport::handshake::hello::Lane;
 
 /// Fetches a file from a peer and stores it durably, replacing any local file of that name.
 ///

@@ -21,7 +21,7 @@ use crate::log_store::LogStore;
 use crate::snapshot::{Draft, SnapshotStore};
 use crate::transport::dial::dial;
 use crate::transport::frame::Frames;
-use crate::transport::hello::Lane;
+use crate::transport::handshake::hello::Lane;
 use crate::transport::transfer::{answer, ask, refuse};
 use crate::transport::{Context, attachment, within};
 use crate::types::{LogId, Snapshot, SnapshotMeta, TypeConfig, Vote};

@@ -16,13 +16,13 @@ use crc32c::{crc32c, crc32c_append};
 use super::attachment::Source;
 use super::dial::dial;
 use super::frame::Frames;
-use super::hello::Lane;
 use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask};
 use super::{Context, attachment, within};
 use crate::attachments::{Attachment, AttachmentGuard, Attachments, Requester};
 use crate::checkpoint::{Outgoing, Position};
 use crate::codec::{self, Reader};
 use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
+use crate::transport::handshake::hello::Lane;
 use crate::types::{SnapshotMeta, Vote};
 
 /// The lowest expected speed of verifying and installing a snapshot, in bytes per millisecond.

@@ -3,15 +3,19 @@
 //! With TLS the first hello only negotiates. It is repeated inside TLS, and only that one, from an accepted key, pins a disk or
 //! counts as a rejection. The ClientHello travels in the first hello, so TLS costs one more round trip.
 
+pub(super) mod hello;
+mod refusal;
+pub(super) mod rejection;
+
 use std::io;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use hmac::Mac as _;
 
+use self::hello::{CallBack, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, check, mac, refusal_mac};
+use self::refusal::{Code, REFUSED, Refusal};
 use super::frame::{Frames, invalid};
-use super::hello::{self, CallBack, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, check, mac, refusal_mac};
-use super::refusal::{Code, REFUSED, Refusal};
 use super::{Context, within};
 use crate::codec::{Malformed, Reader};
 use crate::group::generation_of;

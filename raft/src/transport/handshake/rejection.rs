@@ -66,7 +66,7 @@ impl Rejections {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::refusal::Refusal;
+    use crate::transport::handshake::refusal::Refusal;
 
     #[test]
     fn a_node_is_superseded_only_by_a_later_generation_with_a_valid_mac() {

@@ -29,14 +29,14 @@ const FIRST_RANGE: u16 = 4;
 /// The refusal sent to a peer without the secret.
 const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different ones";
 /// The maximum frame size before a peer is identified, in bytes.
-pub(super) const HELLO_BYTES: usize = 512;
+pub(crate) const HELLO_BYTES: usize = 512;
 
 /// The byte in the place of the lane that marks a [`CallBack`].
 const CALL_BACK: u8 = 0;
 
 /// The purpose of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lane {
+pub(crate) enum Lane {
     Append = 1,
     Control = 2,
     Snapshot = 3,
@@ -60,7 +60,7 @@ impl Lane {
 }
 
 /// The HMAC-SHA-256 (RFC 2104) that proves to `to` that `from`, with that disk, knows the secret.
-pub(super) fn mac(
+pub(crate) fn mac(
     secret: &Secret,
     cluster: &[u8; 32],
     from: u64,
@@ -106,17 +106,17 @@ pub(super) fn hello(us: &Identity, secret: &Secret, target: u64, lane: Lane) -> 
 }
 
 /// The unpredictable, single-use number with which a node recognises the connection that it has asked for.
-pub(super) type Ticket = [u8; 16];
+pub(crate) type Ticket = [u8; 16];
 
 /// The first frame of a connection that a peer opens on request.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct CallBack {
-    pub(super) from: u64,
-    pub(super) ticket: Ticket,
+pub(crate) struct CallBack {
+    pub(crate) from: u64,
+    pub(crate) ticket: Ticket,
 }
 
 /// Encodes a [`CallBack`]. It begins like a hello, so that a proxy finds the two nodes' ids in the same place.
-pub(super) fn call_back(us: &Identity, target: u64, ticket: Ticket) -> Bytes {
+pub(crate) fn call_back(us: &Identity, target: u64, ticket: Ticket) -> Bytes {
     let mut out = BytesMut::with_capacity(128);
     put_head(&mut out, us, target, CALL_BACK);
     out.put_slice(&ticket);

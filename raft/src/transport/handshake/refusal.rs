@@ -7,9 +7,9 @@ use std::io;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 
-use super::frame::Frames;
 use crate::codec::{Malformed, Reader};
 use crate::disk_pins::WrongDisk;
+use crate::transport::frame::Frames;
 use crate::wal::hex;
 
 /// The first byte of a response that refuses a hello.
