@@ -24,6 +24,12 @@ type Lookup = fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>;
 /// `None` until there is a result. The channel closes when the next lookup is due.
 type Cached = watch::Receiver<Option<Result<Vec<SocketAddr>, String>>>;
 
+/// Whether `host:port` stands for a node without an address. Its domain is reserved for names that never resolve.
+pub(crate) fn is_placeholder(name: &str) -> bool {
+    name.rsplit_once(':')
+        .is_some_and(|(host, _)| host.ends_with(".invalid"))
+}
+
 pub(crate) struct Resolver {
     lookup: Lookup,
     cache: Mutex<BTreeMap<String, Cached>>,
@@ -43,15 +49,9 @@ impl Resolver {
             return Ok(vec![addr]);
         }
 
-        // This domain is reserved for names that never resolve, so no name server needs to hear of them.
-        if name
-            .rsplit_once(':')
-            .is_some_and(|(host, _)| host.ends_with(".invalid"))
-        {
-            return Err(io::Error::new(
-                io::ErrorKind::HostUnreachable,
-                "it has no address",
-            ));
+        if is_placeholder(name) {
+            let why = "it only dials out, and has not connected";
+            return Err(io::Error::new(io::ErrorKind::HostUnreachable, why));
         }
 
         let mut cached = self.refresh(name);

@@ -162,15 +162,17 @@ fn gate_homes_are_shown_admit_a_third_and_keep_their_server() {
 fn gate_a_home_that_opens_its_ports_takes_over_from_a_lost_server() {
     let dir = tempfile::tempdir().expect("a directory");
     let parties = found(dir.path(), SERVER, "node 2 is the only one");
-    let nodes = parties.each_ref().map(|party| Running::start(party, &[]));
     let [barn, coop, villa] = &parties;
+    let nodes = [barn, coop].map(|party| Running::start(party, &[]));
+    let _villa = Running::start(villa, &[]);
     healthy(coop, "nodes 1 and 3 only dial out");
 
+    // The other home's node keeps running, and finds the new address in its cluster file.
     drop(nodes);
     make_card(barn, &[SERVER, &["--renew"]].concat());
     let add = ["member", "add", CARDS[0], "--id", "1"];
     villa.ok(&add);
-    let _homes = [barn, villa].map(|party| Running::start(party, &[]));
+    let _barn = Running::start(barn, &[]);
     eventually("the homes elect a leader", SOON, || {
         villa.run(&["member", "list"]).1.contains("leads").then_some(())
     });

@@ -69,9 +69,8 @@ use crate::state_machine::{Capture, StateMachine};
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastHeard, LateDials,
-    Pacing, PreVoteConnections, Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage,
-    Vacancy,
+    self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastHeard,
+    LateDials, Pacing, PreVoteConnections, Quarantine, Reachability, Rejections, Server, Stage, Vacancy,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -246,7 +245,7 @@ impl Replica {
                 pacing: Pacing::default(),
                 vacancy: Vacancy::default(),
                 append_failures: AppendFailures::default(),
-                registered: RegisteredAddresses::default(),
+                addresses: Addresses::new(config.addresses.clone()),
                 late_dials: LateDials::default(),
                 call_backs: CallBacks::default(),
                 rejections: Rejections::default(),
@@ -507,7 +506,7 @@ impl Replica {
         }
         let addr = self.0.status.borrow().addrs.get(&peer).cloned();
         // A new node has no membership yet, so fall back to the configured addresses.
-        let addr = addr.or_else(|| self.0.config.addresses.get(&peer).cloned().map(PeerAddr));
+        let addr = addr.or_else(|| self.0.context.addresses.configured().remove(&peer).map(PeerAddr));
         let Some(addr) = addr else {
             return Err(CallError::UnknownPeer(peer));
         };
@@ -517,7 +516,14 @@ impl Replica {
     /// Sets the members' current addresses, overriding those they were added with and those of the last call. An address in
     /// [`Config::addresses`] is tried as well. Open connections are kept.
     pub fn register_addresses(&self, addresses: BTreeMap<u64, String>) {
-        self.0.context.registered.set(addresses);
+        self.0.context.addresses.register(addresses);
+    }
+
+    /// Adds or replaces an entry of [`Config::addresses`]. A node that only dials out can't learn from the log where its peers have
+    /// moved, because it gets the log from them.
+    #[doc(hidden)]
+    pub fn configure_address(&self, peer: u64, addr: String) {
+        self.0.context.addresses.configure(peer, addr);
     }
 
     /// Stops sending snapshots to peers and aborts any transfer in progress, for a node that no longer trusts its own state. The

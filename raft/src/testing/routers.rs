@@ -195,6 +195,49 @@ async fn a_home_joins_from_a_snapshot_and_later_leaves_its_quarantine() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_leader_finds_a_successor_that_is_linked_to_a_joining_home() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    for from in 1..=3 {
+        links.block_dials(from, 4, Firewall::Drops);
+    }
+    links.block_dials(4, 1, Firewall::Drops);
+
+    let mut config = config(4);
+    config.addresses = (1..=3).map(|id| (id, format!("node{id}"))).collect();
+    let network = Arc::new(links.of("node4"));
+    let home = start_with(config, &MemoryDisk::default(), network, &Journal::default()).await;
+    let _home = home.expect("an empty disk");
+    replicas[0]
+        .add_learner(4, PeerAddr("node4".into()))
+        .await
+        .expect("it leads");
+    sleep(SETTLING).await;
+
+    assert!(matches!(replicas[0].better_connected_voter().await, Some(2 | 3)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_nodes_without_an_address_do_not_warn_of_each_other() {
+    for (own, warnings) in [("home.invalid:1", 0), ("server.example:1", 1)] {
+        let (lines, _guard) = Lines::capture();
+        let mut config = config(1);
+        config.addresses = [(1, own.to_owned()), (2, "other.invalid:1".to_owned())].into();
+        let network = Arc::new(Links::default().of("node1"));
+        let replica = start_with(config, &MemoryDisk::default(), network, &Journal::default()).await;
+        let replica = replica.expect("an empty disk");
+
+        for _ in 0..5 {
+            assert!(replica.greet(2, "other.invalid:1").await.is_err());
+            sleep(SETTLING).await;
+        }
+
+        let logged = lines.take().into_iter().filter(|line| line.contains("WARN"));
+        assert_eq!(logged.count(), warnings);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn peers_without_call_backs_cause_no_warning() {
     let (lines, _guard) = Lines::capture();
     let links = Links::without_call_backs();

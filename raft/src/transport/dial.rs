@@ -19,14 +19,54 @@ use tokio::time::timeout;
 use super::frame::Frames;
 use super::handshake::hello::{HELLO_BYTES, Lane};
 use super::{Context, call_back, handshake};
+use crate::resolver;
 
-/// The addresses that the application has registered.
-#[derive(Default)]
-pub(crate) struct RegisteredAddresses(Mutex<BTreeMap<u64, String>>);
+/// The peers' addresses besides those in the membership.
+pub(crate) struct Addresses {
+    /// Those of the configuration, as the operator has changed them since.
+    configured: Mutex<BTreeMap<u64, String>>,
+    /// Those that the application has registered.
+    registered: Mutex<BTreeMap<u64, String>>,
+}
 
-impl RegisteredAddresses {
-    pub(crate) fn set(&self, addresses: BTreeMap<u64, String>) {
-        *self.0.lock() = addresses;
+impl Addresses {
+    pub(crate) fn new(configured: BTreeMap<u64, String>) -> Addresses {
+        Addresses {
+            configured: Mutex::new(configured),
+            registered: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn configured(&self) -> BTreeMap<u64, String> {
+        self.configured.lock().clone()
+    }
+
+    pub(crate) fn configure(&self, peer: u64, addr: String) {
+        self.configured.lock().insert(peer, addr);
+    }
+
+    pub(crate) fn register(&self, addresses: BTreeMap<u64, String>) {
+        *self.registered.lock() = addresses;
+    }
+
+    /// One or two addresses of a peer.
+    fn of(&self, peer: u64, added_at: &str) -> Vec<String> {
+        let configured = self.configured.lock().get(&peer).cloned();
+        let registered = self.registered.lock().get(&peer).cloned();
+
+        let mut addresses = Vec::from_iter(configured.into_iter().chain(registered));
+        addresses.dedup();
+        if addresses.is_empty() {
+            addresses.push(added_at.to_owned());
+        }
+        addresses
+    }
+
+    fn is_placeholder(&self, node: u64) -> bool {
+        let configured = self.configured.lock();
+        configured
+            .get(&node)
+            .is_some_and(|addr| resolver::is_placeholder(addr))
     }
 }
 
@@ -63,8 +103,14 @@ pub(super) async fn dial_with(
 ) -> io::Result<Frames> {
     let connected = race(context, target, added_at, lane, request).await;
 
-    let tried = addresses(context, target, added_at).join(" or ");
-    context.reachability.note(target, &tried, &connected);
+    // Two nodes without an address can have no link, so there is nothing that an operator should hear of.
+    let addresses = &context.addresses;
+    if addresses.is_placeholder(context.identity.node) && addresses.is_placeholder(target) {
+        context.reachability.note_silently(target, &connected);
+    } else {
+        let tried = addresses.of(target, added_at).join(" or ");
+        context.reachability.note(target, &tried, &connected);
+    }
     connected
 }
 
@@ -133,7 +179,7 @@ pub(super) async fn dial_directly(
             io::Result::Ok(Direct { frames, addr })
         })
     };
-    let attempts = Vec::from_iter(addresses(context, target, added_at).into_iter().map(dial_at));
+    let attempts = Vec::from_iter(context.addresses.of(target, added_at).into_iter().map(dial_at));
     let dialled = select_ok(attempts).await;
 
     let mut late = context.late_dials.0.lock();
@@ -143,17 +189,4 @@ pub(super) async fn dial_directly(
         late.insert(target);
     }
     dialled.map(|(direct, _)| direct)
-}
-
-/// One or two addresses of a peer.
-fn addresses(context: &Context, target: u64, added_at: &str) -> Vec<String> {
-    let configured = context.config.addresses.get(&target).cloned();
-    let registered = context.registered.0.lock().get(&target).cloned();
-
-    let mut addresses = Vec::from_iter(configured.into_iter().chain(registered));
-    addresses.dedup();
-    if addresses.is_empty() {
-        addresses.push(added_at.to_owned());
-    }
-    addresses
 }

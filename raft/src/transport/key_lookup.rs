@@ -38,7 +38,7 @@ pub(super) fn answer(context: &Context) -> [Bytes; 2] {
 pub(crate) async fn look_up(context: Arc<Context>, tls: PeerTls, status: watch::Receiver<Status>) {
     loop {
         tls.unknown_key().await;
-        let mut peers: BTreeMap<u64, String> = context.config.addresses.clone();
+        let mut peers: BTreeMap<u64, String> = context.addresses.configured();
         peers.extend(
             status
                 .borrow()

@@ -102,7 +102,7 @@ pub(crate) use attachment::repair::run as repair_attachments;
 pub(crate) use call::CallClient;
 pub(crate) use call_back::CallBacks;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
-pub(crate) use dial::{LateDials, RegisteredAddresses};
+pub(crate) use dial::{Addresses, LateDials};
 pub(crate) use greeting::{greet, run as greet_members};
 pub use handshake::rejection::Rejection;
 pub(crate) use handshake::rejection::Rejections;
@@ -147,7 +147,7 @@ pub(crate) struct Context {
     pub(crate) pacing: Pacing,
     pub(crate) vacancy: Vacancy,
     pub(crate) append_failures: AppendFailures,
-    pub(crate) registered: RegisteredAddresses,
+    pub(crate) addresses: Addresses,
     pub(crate) late_dials: LateDials,
     pub(crate) call_backs: CallBacks,
     pub(crate) rejections: Rejections,

@@ -126,7 +126,7 @@ pub(crate) async fn run(
             break;
         }
         // Ask the configured peers too: the entry that added the current leader to the membership may be among the lost ones.
-        let mut peers: BTreeMap<u64, String> = context.config.addresses.clone();
+        let mut peers: BTreeMap<u64, String> = context.addresses.configured();
         peers.extend(addrs.into_iter().map(|(peer, addr)| (peer, addr.0)));
         let others = peers.iter().filter(|(peer, _)| **peer != me);
         let ask = async |(peer, addr): (&u64, &String)| (*peer, probe(&context, *peer, addr).await.ok());

@@ -36,6 +36,11 @@ impl Reachability {
         }
     }
 
+    /// Like [`Reachability::note`], without a log line.
+    pub(super) fn note_silently<T>(&self, peer: u64, attempt: &io::Result<T>) {
+        self.news(peer, attempt.as_ref().err());
+    }
+
     /// Whether the last attempt to connect to a peer has failed.
     pub(crate) fn has_outage(&self, peer: u64) -> bool {
         self.0.lock().contains_key(&peer)

@@ -61,7 +61,7 @@ pub(crate) async fn run(server: Arc<Server>, mut status: watch::Receiver<Status>
         // addresses alone, because a handshake would pin the disk of a former or future member.
         let mut peers = BTreeMap::new();
         if !members.contains_key(&me) || last_led.elapsed() >= LEADERLESS {
-            peers.clone_from(&context.config.addresses);
+            peers = context.addresses.configured();
         }
         peers.extend(members.iter().map(|(peer, addr)| (*peer, addr.0.clone())));
         peers.remove(&me);

@@ -137,7 +137,14 @@ impl Survey<'_> {
     ///
     /// Some requests make the peer query further nodes. Each such level adds a dial and a response to the `steps` of the timeout.
     async fn request(self, peer: u64, kind: u8, body: &[u8], steps: u32) -> io::Result<Option<Bytes>> {
-        let addr = self.peers().remove(&peer).ok_or(io::ErrorKind::NotFound)?;
+        // A node that is joining knows no members yet, but must show that it is linked to those that ask.
+        let configured = || self.context.addresses.configured().remove(&peer);
+        let addr = self
+            .peers()
+            .remove(&peer)
+            .or_else(configured)
+            .ok_or(io::ErrorKind::NotFound)?;
+
         let request = Bytes::from([&[kind], body].concat());
         let mut frames = dial_with(self.context, peer, &addr, Lane::Control, request).await?;
         let deadline = steps * self.context.config.timing.connect;

@@ -19,12 +19,13 @@ use server::keys::identity::{self, os_entropy};
 use server::{errln, outln};
 
 #[derive(Debug, Args)]
+#[command(group = clap::ArgGroup::new("address").required(true).args(["host", "dial_out", "api"]))]
 pub(super) struct MakeCard {
     /// What the other parties call you.
     #[arg(long)]
     name: String,
     /// Your host's DNS name or IP address. The node then serves HTTPS, with a certificate that is in the card and lasts two years.
-    #[arg(long, required_unless_present_any = ["api", "peer", "dial_out"], conflicts_with_all = ["api", "peer"], value_parser = host)]
+    #[arg(long, conflicts_with_all = ["api", "peer"], value_parser = host)]
     host: Option<String>,
     /// Instead of --host, if other hosts can't connect to yours, as behind a home router. Your node then opens all of its connections
     /// itself, and serves HTTPS only to this host. At least one other party needs --host.

@@ -44,7 +44,7 @@ fn stamp(path: &Path) -> Stamp {
     Some((file.ino(), file.size(), file.ctime(), file.ctime_nsec()))
 }
 
-/// Keeps the node's view of the other members' API addresses and certificates up to date.
+/// Keeps the node's view of the other members' addresses and certificates up to date.
 pub(super) struct MemberMonitor {
     file: Option<PathBuf>,
     /// `None` until the first look, because the files may have changed since the node read them.
@@ -53,6 +53,8 @@ pub(super) struct MemberMonitor {
     listed: Vec<Member>,
     /// The API addresses that the node uses.
     known: BTreeMap<NodeId, String>,
+    /// The peer addresses that it uses.
+    peers: BTreeMap<NodeId, String>,
 }
 
 impl MemberMonitor {
@@ -66,6 +68,7 @@ impl MemberMonitor {
                 .iter()
                 .map(|node| (node.id, node.api.clone()))
                 .collect(),
+            peers: BTreeMap::from_iter(cluster.nodes.iter().map(|node| (node.id, node.peer.clone()))),
         }
     }
 
@@ -78,6 +81,15 @@ impl MemberMonitor {
         if has_changed {
             self.read().await;
         }
+
+        // These count for non-members too: a node that only dials out may not have heard of a new member until it dials that member.
+        for node in &self.listed {
+            if self.peers.get(&node.id) != Some(&node.peer) {
+                gateway.report_peer_address(node.id, node.peer.clone());
+                self.peers.insert(node.id, node.peer.clone());
+            }
+        }
+
         let status = gateway.status();
         let members = [status.voters, status.learners].concat();
         for node in self.listed.iter().filter(|node| members.contains(&node.id)) {

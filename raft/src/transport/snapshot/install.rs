@@ -177,7 +177,7 @@ impl Installer {
         // A new member may know the others only from the refused snapshot. The handshake authenticates them.
         let members = refused.meta.last_membership.nodes().chain(own.nodes());
         let mut peers: BTreeMap<u64, String> = members.map(|(id, addr)| (*id, addr.0.clone())).collect();
-        peers.extend(self.context.config.addresses.clone());
+        peers.extend(self.context.addresses.configured());
         peers.retain(|peer, _| ![sender, self.context.identity.node].contains(peer));
         for (peer, addr) in peers {
             if self.committed() >= refused.meta.last_log_id {

@@ -203,6 +203,12 @@ impl Gateway {
         self.inner.joined_apis.lock().insert(node, api);
     }
 
+    /// Makes this node dial another at an address that the cluster file has got since the start.
+    #[doc(hidden)]
+    pub fn report_peer_address(&self, node: ledger::NodeId, peer: String) {
+        self.replica().configure_address(node, peer);
+    }
+
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {
         status::read_async(&self.inner.ledger).await
     }
