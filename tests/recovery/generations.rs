@@ -66,7 +66,7 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
     assert!(
         copied
             .iter()
-            .all(|file| file.extension().is_some_and(|kind| kind != "key")),
+            .all(|file| file.extension().is_none_or(|kind| kind != "key")),
         "{copied:?}"
     );
     let lost = seal(&cluster, &all, 13, 2000);
