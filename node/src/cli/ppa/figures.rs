@@ -50,15 +50,29 @@ mod tests {
 
     #[test]
     fn a_price_is_the_same_in_every_unit() {
-        for text in ["12ct", "12ct/kWh", "120EUR/MWh", "120.000 gbp/MWh", "0.12USD/kWh"] {
+        for text in [
+            "12ct",
+            "12ct/kWh",
+            "12,0ct",
+            "12,000 ct",
+            "12.0CT",
+            "12Ct/KWH",
+            "0,120EUR/kWh",
+            "120EUR/MWh",
+            "120.000 gbp/MWh",
+            "0.12USD/kWh",
+        ] {
             assert_eq!(price(text), Ok(120_000), "{text}");
         }
+        assert_eq!(["12,5ct", "12.5CT"].map(price), [Ok(125_000); 2]);
         for text in [
             "120",
             "120EUR",
             "120EUR/mWh",
             "120ct/MWh",
             "1,200EUR/MWh",
+            "1.200,5EUR/MWh",
+            "1,2,5ct",
             "0.0001EUR/MWh",
             "EUR/MWh",
         ] {
@@ -103,9 +117,14 @@ mod tests {
                 continue;
             };
 
-            let value: f64 = number.trim().parse().expect("only numbers are accepted");
+            let value: f64 = number
+                .trim()
+                .replace(',', ".")
+                .parse()
+                .expect("only numbers are accepted");
             assert!((value * 1000.0 - millionths as f64).abs() < 0.01, "{number}");
-            assert_eq!(power, (millionths >= 0).then_some(Limit::Watts(millionths)));
+            let is_power = millionths >= 0 && !number.contains(',');
+            assert_eq!(power, is_power.then_some(Limit::Watts(millionths)));
             accepted += 1;
         }
         assert!(accepted > 250, "{accepted}");

@@ -55,8 +55,8 @@ impl Quantity {
     pub fn parse(self, text: &str) -> Result<i64, QuantityError> {
         let malformed = QuantityError::Malformed(self);
         let (number, unit) = text.split_at(text.find(char::is_alphabetic).ok_or(malformed)?);
-        let number = number.trim();
         let exponent = self.exponent(unit.trim()).ok_or(malformed)?;
+        let number = self.with_point(number.trim(), unit.trim());
         let value = round_decimal(&format!("{number}e{exponent}")).map_err(|_| malformed)?;
 
         let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
@@ -64,6 +64,17 @@ impl Quantity {
             return Err(QuantityError::Fractional(self));
         }
         Ok(value)
+    }
+
+    /// Replaces a price's decimal comma. One that may separate thousands, as in `1,200EUR/MWh`, stays and is refused.
+    fn with_point(self, number: &str, unit: &str) -> String {
+        let may_group = |(whole, decimals): (&str, &str)| {
+            decimals.len() == 3 && whole.contains(|c| matches!(c, '1'..='9')) && !is_cents(unit)
+        };
+        if self != Self::Price || number.split_once(',').is_some_and(may_group) {
+            return number.to_owned();
+        }
+        number.replace(',', ".")
     }
 
     /// The power of ten that converts a unit to the base unit. Case matters, because `mWh` isn't `MWh`.
@@ -74,7 +85,7 @@ impl Quantity {
                 Some(3)
             }
             (Self::Energy, "MWh") | (Self::Power, "MW") => Some(6),
-            (Self::Price, "ct" | "ct/kWh" | "ct/kwh") => Some(4),
+            (Self::Price, _) if is_cents(unit) => Some(4),
             (Self::Price, _) => {
                 // The ledger names no currency, so any code stands for the parties' own.
                 let (code, energy) = unit.split_once('/')?;
@@ -88,6 +99,10 @@ impl Quantity {
             _ => None,
         }
     }
+}
+
+fn is_cents(unit: &str) -> bool {
+    unit.eq_ignore_ascii_case("ct") || unit.eq_ignore_ascii_case("ct/kWh")
 }
 
 /// Reads an energy that can't be negative, as watt-hours.
