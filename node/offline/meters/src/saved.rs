@@ -31,6 +31,9 @@ pub struct Layout {
     pub time_format: Option<String>,
     /// Whether each power holds until the next row.
     pub hold: Option<bool>,
+    /// Whether a period between two dates without times includes the second.
+    #[doc(hidden)]
+    pub inclusive_end: Option<bool>,
     /// How errors word their advice.
     #[doc(hidden)]
     pub syntax: Syntax,
@@ -54,6 +57,8 @@ pub struct Layout {
     pub(crate) has_open_unit: bool,
     /// Whether a draft has made up the time zone.
     pub(crate) has_open_zone: bool,
+    /// Whether a draft has made up the first day or the step, and so the period of a profile without times.
+    pub(crate) has_open_period: bool,
     pub(crate) tables: Vec<SavedTable>,
     /// Assumptions that no option expresses, and that the user has seen.
     pub(crate) accepted: BTreeSet<String>,
@@ -95,12 +100,13 @@ struct FurtherKeys {
     no_guess: bool,
     time_format: Option<String>,
     hold: Option<bool>,
+    inclusive_end: Option<bool>,
     heading_offset: Option<u16>,
     inverted: BTreeSet<String>,
 }
 
 impl FurtherKeys {
-    const NAMES: [&str; 10] = [
+    const NAMES: [&str; 11] = [
         "max_kw",
         "restarts",
         "count_at",
@@ -109,6 +115,7 @@ impl FurtherKeys {
         "no_guess",
         "time_format",
         "hold",
+        "inclusive_end",
         "heading_offset",
         "inverted",
     ];
@@ -206,6 +213,7 @@ impl Layout {
             no_guess: further.no_guess,
             time_format: further.time_format,
             hold: further.hold,
+            inclusive_end: further.inclusive_end,
             counters,
             heading_offset: further.heading_offset,
             inverted: further.inverted,

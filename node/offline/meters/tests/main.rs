@@ -4,6 +4,7 @@ mod accounted;
 mod assumed;
 mod batteries;
 mod cases;
+mod coarse;
 mod companions;
 mod counters;
 mod days;

@@ -26,7 +26,7 @@ use server::client::Client;
 use server::outln;
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is cleared.
-const FILE_OPTIONS: [&str; 25] = [
+const FILE_OPTIONS: [&str; 26] = [
     "files",
     "save_layout",
     "dry_run",
@@ -35,6 +35,7 @@ const FILE_OPTIONS: [&str; 25] = [
     "replace_measured",
     "override_readings",
     "stamp",
+    "inclusive_end",
     "dates",
     "time_format",
     "decimal",

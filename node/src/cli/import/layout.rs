@@ -17,6 +17,9 @@ pub(super) struct Layout {
     /// Whether a timestamp is the start or the end of its interval.
     #[arg(long, value_name = "END", value_parser = ["start", "end"])]
     stamp: Option<String>,
+    /// Whether a period between two dates without times includes the second.
+    #[arg(long, value_name = "BOOL")]
+    inclusive_end: Option<bool>,
     /// How to read 03/04/2026.
     #[arg(long, value_name = "ORDER", value_parser = ["day-first", "month-first"])]
     dates: Option<String>,
@@ -56,7 +59,7 @@ pub(super) struct Layout {
     /// The peak power of a normalised profile.
     #[arg(long, value_name = "KW")]
     peak_kw: Option<String>,
-    /// The first day of a profile that has no dates or no years, such as 2026-05-12.
+    /// The first day of a profile that has no dates or no years, such as 2026-05-12. Numbers without times also need --step-minutes.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
     /// A TOML file with these options and the role of each column: see docs/reference/meter-files.md.
@@ -102,6 +105,7 @@ impl Layout {
         counters.count_at = self.count_at.or(counters.count_at);
         layout.no_guess |= self.no_guess;
         layout.hold = self.hold.then_some(true).or(layout.hold);
+        layout.inclusive_end = self.inclusive_end.or(layout.inclusive_end);
         layout.time_format = self.time_format.clone().or(layout.time_format.take());
     }
 

@@ -73,7 +73,7 @@ impl Advice {
             Key::Stamp => Self::either(key, "start", "end"),
             Key::CountAt => Self::either(key, "row-time", "interval-end"),
             Key::MaxKw => Self::key(key).remark(" with the meter's highest power"),
-            Key::Restarts => Self::either(key, true, false),
+            Key::Restarts | Key::InclusiveEnd => Self::either(key, true, false),
             Key::Step | Key::Meter => Self::key(key),
             Key::HeadingOffset => Self::layout("`heading_offset`"),
         }

@@ -14,6 +14,7 @@ pub(crate) enum Key {
     Dates,
     FirstDay,
     Stamp,
+    InclusiveEnd,
     CountAt,
     Step,
     Hold,
@@ -43,6 +44,10 @@ impl Key {
             Self::Dates => ("dates", r#""day-first" or "month-first""#),
             Self::FirstDay => ("first_day", r#"such as "2026-05-12""#),
             Self::Stamp => ("stamp", r#""start" or "end""#),
+            Self::InclusiveEnd => (
+                "inclusive_end",
+                "true if a period includes its end date, false if it ends as that date begins",
+            ),
             Self::CountAt => (
                 "count_at",
                 r#""row-time", or "interval-end" for an interval's start with the count at its end"#,
@@ -66,7 +71,13 @@ impl Key {
     pub(crate) fn takes_text(self) -> bool {
         !matches!(
             self,
-            Self::Counter | Self::MaxKw | Self::Restarts | Self::Step | Self::Hold | Self::HeadingOffset
+            Self::Counter
+                | Self::MaxKw
+                | Self::Restarts
+                | Self::InclusiveEnd
+                | Self::Step
+                | Self::Hold
+                | Self::HeadingOffset
         )
     }
 }

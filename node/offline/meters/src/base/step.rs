@@ -3,6 +3,9 @@
 /// The steps of meters and markets, in seconds.
 pub(crate) const STEPS: [i64; 6] = [60, 300, 600, 900, 1_800, 3_600];
 
+/// A day has 23 hours when clocks are put forward.
+pub(crate) const SHORTEST_DAY: i64 = 23 * 3_600;
+
 /// The seconds of `PT30M`, `1 h`, `15 min`, `15` or `900`.
 pub(crate) fn stated_step(cell: &str) -> Option<i64> {
     step_in(cell, false)

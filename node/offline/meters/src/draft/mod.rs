@@ -383,11 +383,17 @@ fn make_up(key: Key, numbers: Numbers, trial: &mut Layout) {
             trial.has_open_zone = true;
         }
         Key::Dates => options.dates = Some(DateOrder::DayFirst),
-        Key::FirstDay => options.first_day = Some("2001-01-01".to_owned()),
+        Key::FirstDay => {
+            options.first_day = Some("2001-01-01".to_owned());
+            trial.has_open_period = true;
+        }
         Key::Stamp => options.stamp = Some(IntervalLabel::Start),
-        Key::Step => options.step_minutes = Some(15),
+        Key::Step => {
+            options.step_minutes = Some(15);
+            trial.has_open_period = true;
+        }
         // Reading goes on without these.
-        Key::MaxKw | Key::Restarts | Key::CountAt | Key::Meter => {}
+        Key::MaxKw | Key::Restarts | Key::CountAt | Key::InclusiveEnd | Key::Meter => {}
         Key::Hold => trial.hold = Some(false),
         Key::HeadingOffset => trial.heading_offset = Some(OPEN_OFFSET),
     }

@@ -1,5 +1,6 @@
 //! Recognises a file's format by its first bytes.
 
+use std::cell::RefCell;
 use std::io::{BufReader, Cursor, Read};
 
 use encoding_rs::{UTF_16BE, UTF_16LE};
@@ -13,6 +14,7 @@ use crate::formats::{consumption_record, green_button, mscons, nem12, sdat};
 use crate::input::csv::{self, Rows};
 use crate::input::sheet;
 use crate::input::time_format;
+use crate::input::untimed;
 use crate::input::zip::{self, Archive};
 use crate::options::Options;
 use crate::output::Value;
@@ -65,14 +67,18 @@ pub(crate) fn read_table(
     sink: &mut dyn FnMut(&Value),
     report: &mut Report,
 ) -> Result<(), Error> {
+    let guesses = RefCell::default();
     let rows = match &layout.time_format {
         Some(format) => time_format::apply(rows, format, layout.options.first_day.as_deref())?,
-        None => rows,
+        None => untimed::apply(rows, layout, &guesses),
     };
     let mut into = Collector::new(sink);
     let result = table::read(rows, name, layout, &mut into, report);
     into.check_limits().and(result)?;
     into.finish(report);
+    for guess in guesses.take() {
+        report.decide(guess);
+    }
     Ok(())
 }
 

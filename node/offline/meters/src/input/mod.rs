@@ -5,5 +5,6 @@ pub(crate) mod edifact;
 pub(crate) mod sheet;
 pub(crate) mod time_format;
 mod typical_year;
+pub(crate) mod untimed;
 pub(crate) mod xml;
 pub(crate) mod zip;

@@ -19,6 +19,21 @@ pub(crate) fn is_date(format: &str) -> bool {
     strtime::format(format, Date::constant(2026, 1, 1)).is_ok()
 }
 
+/// Whether a format names whole months, such as `%b %Y`.
+pub(crate) fn is_month(format: &str) -> bool {
+    let example =
+        strtime::format(format, Date::constant(2026, 1, 1)).and_then(|text| strtime::parse(format, text));
+    example.is_ok_and(|time| time.year().and(time.month()).is_some() && time.day().is_none())
+}
+
+/// The format of a cell that names a month in one of the usual ways.
+pub(crate) fn of_month(cell: &str) -> Option<&'static str> {
+    const FORMATS: [&str; 4] = ["%Y-%m", "%m/%Y", "%b %Y", "%B %Y"];
+    FORMATS
+        .into_iter()
+        .find(|format| strtime::parse(format, cell).is_ok())
+}
+
 /// The year for a format that has a month and a day, but no year.
 fn typical_year(format: &str, first_day: Option<&str>) -> Result<Option<TypicalYear>, Error> {
     let example =
@@ -50,6 +65,7 @@ pub(crate) fn apply<'a>(
         text: plain_spaces(format).into_owned(),
         places: Vec::new(),
         has_matched: false,
+        is_month: is_month(format),
         year: typical_year(format, first_day)?,
     };
 
@@ -68,6 +84,8 @@ struct Format {
     /// The cells of each time in the last row.
     places: Vec<Range<usize>>,
     has_matched: bool,
+    /// A month is rewritten as its first day.
+    is_month: bool,
     /// Present if the format has no year.
     year: Option<TypicalYear>,
 }
@@ -190,6 +208,9 @@ impl Format {
             .or_else(|| Some((end_of_day()?, 1)))?;
         if let Some(moment) = parsed.timestamp() {
             return Some(["%F", "%TZ"].map(|part| moment.strftime(part).to_string()));
+        }
+        if self.is_month {
+            parsed.set_day(Some(1)).ok()?;
         }
         if let Some(year) = &self.year {
             parsed

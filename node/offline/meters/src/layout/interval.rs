@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::tz::TimeZone;
 
 use super::candidate::Candidate;
+use super::time::time_columns::DateUnit;
 use super::{Notes, TimeCell, TimeColumns, locale, periods};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason};
@@ -128,6 +129,8 @@ impl Stamps {
         let step = match (when, table.options.step_minutes) {
             (TimeColumns::Hour { .. }, _) => period,
             (TimeColumns::Day { times, .. }, _) => times.step,
+            // Even a single row, or one beside a gap, is a month.
+            (TimeColumns::One(..), _) if DateUnit::of(table) == DateUnit::Month => 31 * DAY,
             (_, Some(minutes)) => i64::from(minutes.max(1)) * 60,
             (TimeColumns::Between(_, end), None) => {
                 let length = |(row, start): (&Vec<String>, &Option<(i64, i64, ParsedTime)>)| {

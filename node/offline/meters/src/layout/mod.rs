@@ -38,7 +38,7 @@ use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, starts_with_digit};
-pub(crate) use crate::base::step::{STEPS, stated_step, step_in};
+pub(crate) use crate::base::step::{SHORTEST_DAY, STEPS, stated_step, step_in};
 use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
 use crate::base::zone;
 use crate::counters::CounterOptions;
@@ -60,12 +60,10 @@ pub(crate) use rows::fill_down::Fill;
 use rows::{row_keys, row_types};
 pub(crate) use series::Series;
 pub(crate) use tally::{Excess, Tally};
-use time::{day_rows, periods, stated_zone, time_columns};
+use time::{day_rows, end_dates, periods, stated_zone, time_columns};
+use time_columns::DateUnit;
 pub(crate) use time_columns::{TimeCell, TimeColumns};
 pub(crate) use title::Title;
-
-/// A day has 23 hours when clocks are put forward.
-pub(crate) const SHORTEST_DAY: i64 = 23 * 3_600;
 
 /// Rows that stand for a whole table.
 #[derive(Clone, Debug, Default)]
@@ -315,6 +313,7 @@ impl Layout {
         table
             .sample
             .fill(Fill::new(&when, &Descriptors::default(), likely_order));
+        end_dates::decide(&table, &mut when, likely_order, &mut notes);
         let mut stamps = Stamps::read(&table, &when, likely_order);
         if let TimeColumns::One(at, _) = &mut when
             && at.time != Some(at.date)
@@ -574,6 +573,10 @@ impl Layout {
                     question,
                     Advice::choices(Key::FirstDay),
                 ));
+            }
+            // A month names its whole interval, whatever its heading says.
+            TimeColumns::One(_, names) if DateUnit::of(table) == DateUnit::Month && !counters.are_all() => {
+                *names = IntervalLabel::Start
             }
             TimeColumns::One(_, names) if holds == Some(true) && series.iter().all(Series::is_power) => {
                 *names = options.stamp.unwrap_or(*names)

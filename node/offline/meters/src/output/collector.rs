@@ -8,6 +8,7 @@ use crate::base::decision::Reason;
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of, span_of, spread};
 use crate::base::error::Problem;
 use crate::base::fast_path;
+use crate::base::step::SHORTEST_DAY;
 use crate::output::Value;
 use crate::output::coverage::{Epochs, Way};
 use crate::output::grid::Grid;
@@ -51,6 +52,8 @@ struct Series {
     /// The earliest and the latest start among the amounts that took no fast path, which takes only whole quarter-hours.
     starts: (i64, i64),
     seen: Epochs,
+    /// The epochs with a share of an amount that covers a day or more.
+    spread: Epochs,
     totals: Totals,
 }
 
@@ -147,6 +150,7 @@ impl<'a> Collector<'a> {
                 last: (0, 0),
                 starts: (i64::MAX, i64::MIN),
                 seen: Epochs::default(),
+                spread: Epochs::default(),
                 totals: Totals::default(),
             });
         }
@@ -241,8 +245,13 @@ impl<'a> Collector<'a> {
             false => amount,
         };
         let estimated = estimated || end - start > LONGEST_MEASURED;
+        // No energy in a day is no energy in any of its quarter-hours.
+        let hides_daily_course = end - start >= SHORTEST_DAY && amount.0 != 0;
         for (epoch, part) in spread(start, end, amount) {
             series.seen.mark(epoch);
+            if hides_daily_course {
+                series.spread.mark(epoch);
+            }
             let at = series.find_open(epoch).unwrap_or_else(|at| {
                 let amount = Energy(0);
                 series.open.insert(
@@ -354,6 +363,7 @@ impl<'a> Collector<'a> {
             report
                 .covered
                 .add(&series.value.meter, &series.value.label, way, &series.seen);
+            report.covered.add_spread(&series.value.meter, &series.spread);
             meters.insert(series.value.meter);
             let Totals {
                 exact,

@@ -141,6 +141,8 @@ pub struct Coverage {
     drawing: BTreeSet<SeriesId>,
     /// The quarter-hours that are [`Way::Negative`]. Only all files together show which direction they cover.
     negative: BTreeMap<SeriesId, Epochs>,
+    /// By meter: the quarter-hours with a share of an amount that covers a day or more.
+    spread: BTreeMap<Arc<str>, Epochs>,
 }
 
 /// A meter and a label.
@@ -161,8 +163,23 @@ impl Coverage {
         }
     }
 
+    pub(crate) fn add_spread(&mut self, meter: &Arc<str>, epochs: &Epochs) {
+        self.spread.entry(Arc::clone(meter)).or_default().join(epochs);
+    }
+
+    /// The number of quarter-hours in a time for which a meter's energy was spread evenly over a day or more.
+    #[doc(hidden)]
+    pub fn spread(&self, meter: &str, time: &Range<u64>) -> u64 {
+        let runs = self.spread.get(meter).into_iter().flat_map(Epochs::runs);
+        runs.map(|run| run.end.min(time.end).saturating_sub(run.start.max(time.start)))
+            .sum()
+    }
+
     /// Takes in what another file has.
     pub fn join(&mut self, other: &Self) {
+        for (meter, epochs) in &other.spread {
+            self.add_spread(meter, epochs);
+        }
         for (meter, ways) in &other.meters {
             let own = self.meters.entry(Arc::clone(meter)).or_default();
             own.iter_mut().zip(ways).for_each(|(own, other)| own.join(other));

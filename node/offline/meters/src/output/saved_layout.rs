@@ -77,6 +77,7 @@ impl Layout {
             ("no_guess", self.no_guess.then_some(Value::from(true))),
             ("time_format", self.time_format.clone().map(Value::from)),
             ("hold", self.hold.map(Value::from)),
+            ("inclusive_end", self.inclusive_end.map(Value::from)),
             (
                 "heading_offset",
                 self.heading_offset.map(|count| i64::from(count).into()),

@@ -13,6 +13,7 @@ use crate::base::unit::{unit, watt_seconds};
 use crate::base::zone;
 use crate::heading::Heading;
 use crate::input::csv::Row;
+use crate::input::time_format;
 use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
 use crate::options::{Column, Options};
 use crate::saved::{Layout, OPEN_OFFSET};
@@ -135,11 +136,16 @@ pub(super) fn substitute(row: &Row, next: &Row, given: &Layout) -> Option<Result
 /// If `row` is a heading with a time, the error that names the cell below it.
 pub(super) fn unreadable_time(row: &Row, next: &Row, options: &Options) -> Option<Error> {
     let has_digits = |column: &usize| cell(next, *column).contains(|c: char| c.is_ascii_digit());
-    let column = (0..row.cells.len())
-        .filter(has_digits)
-        .find(|column| Heading::read(cell(row, *column)).is_time())?;
+    let column = (0..row.cells.len()).filter(has_digits).find(|column| {
+        Heading::read(cell(row, *column)).is_time() || time_format::of_month(cell(next, *column)).is_some()
+    })?;
+    let advice = match (cell(next, column), time_format::of_month(cell(next, column))) {
+        (_, Some(format)) => format!(", such as {format:?} for months"),
+        ("0" | "1", None) => ", or `first_day` and `step_minutes` if it only counts the rows".to_owned(),
+        _ => String::new(),
+    };
     let message = format!(
-        "{:?} in {} is not a time like 2026-06-01 10:15: state its `time_format` in a layout",
+        "{:?} in {} is not a time like 2026-06-01 10:15: state its `time_format` in a layout{advice}",
         cell(next, column),
         cell(row, column)
     );

@@ -22,6 +22,7 @@ use crate::base::limits;
 use crate::base::number::{is_filled, is_number};
 use crate::heading::Heading;
 use crate::input::csv::{Row, Rows};
+use crate::input::untimed;
 use crate::layout::{Detected, Layout, Sample, Title, is_stamp, known};
 use crate::options::Options;
 use crate::output::collector::Collector;
@@ -91,7 +92,9 @@ struct Reader<'a, 'b, 'c> {
     daily_question: Option<Error>,
     /// The first of this sheet's rows that have numbers and belong to no table, and how many of them have a time of day.
     strays: Option<(u64, u64)>,
-    /// The first line of many such rows.
+    /// The first of the rows outside tables that have only numbers, and how many there are.
+    untimed: Option<(u64, usize)>,
+    /// The first line of many rows with a time of day.
     unread: Option<u64>,
     /// Columns that the user's layout names and no heading has had yet.
     missing: Vec<&'a String>,
@@ -133,6 +136,7 @@ pub(crate) fn read(
         hint: None,
         daily_question: None,
         strays: None,
+        untimed: None,
         unread: None,
         missing: options
             .columns
@@ -257,6 +261,10 @@ impl Reader<'_, '_, '_> {
         if row.cells.iter().any(|cell| is_number(cell)) && self.tables.is_empty() {
             let is_clock = |cell: &String| is_stamp(cell) && cell.contains(':');
             self.strays.get_or_insert((row.line, 0)).1 += u64::from(row.cells.iter().any(is_clock));
+        }
+        if untimed::has_only_numbers(row) {
+            let (_, count) = self.untimed.get_or_insert((row.line, 0));
+            *count += 1;
         }
         self.run += 1;
         if self.run <= MOST_TITLE_ROWS {
@@ -476,7 +484,13 @@ impl Reader<'_, '_, '_> {
             // An archive lists the whole file instead.
             self.report.ignored.truncate(self.listed_before);
             self.report.skipped.truncate(self.listed_before);
-            return Err(self.deferred.or(self.hint).unwrap_or(Error::NoTable));
+            let untimed = match self.untimed {
+                Some((line, untimed::FIRST_ROWS..)) if self.given.series_period.is_none() => {
+                    untimed::question(line, self.options)
+                }
+                _ => None,
+            };
+            return Err(self.deferred.or(self.hint).or(untimed).unwrap_or(Error::NoTable));
         }
         if let Some(name) = self.missing.first() {
             // Its values would be missing unnoticed.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use jiff::ToSpan as _;
+use jiff::civil::Date;
 use jiff::tz::Offset;
 
 use crate::base::advice::Advice;
@@ -12,6 +14,36 @@ use crate::layout::candidate::Candidate;
 use crate::layout::{day_rows, periods};
 use crate::options::{Column, Role};
 
+/// What a date without a time names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::layout) enum DateUnit {
+    Day,
+    Month,
+}
+
+impl DateUnit {
+    pub(in crate::layout) fn of(table: &Candidate<'_>) -> Self {
+        if table
+            .given
+            .time_format
+            .as_deref()
+            .is_some_and(time_format::is_month)
+        {
+            Self::Month
+        } else {
+            Self::Day
+        }
+    }
+
+    /// The first day after the day or month that begins with `date`.
+    pub(in crate::layout) fn after(self, date: Date) -> Date {
+        date.saturating_add(match self {
+            Self::Day => 1.day(),
+            Self::Month => 1.month(),
+        })
+    }
+}
+
 /// The columns of one timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TimeCell {
@@ -21,6 +53,8 @@ pub(crate) struct TimeCell {
     pub(crate) is_end: bool,
     /// The file writes 24:00 as 00:00 of the same date.
     pub(crate) midnight_ends_day: bool,
+    /// The cell names the last day or month of a period, which ends when that is over.
+    pub(in crate::layout) includes: Option<DateUnit>,
     /// The date's offset from UTC doesn't apply to the time beside it.
     ignores_date_offset: bool,
 }
@@ -34,6 +68,7 @@ impl TimeCell {
             time,
             is_end: false,
             midnight_ends_day: false,
+            includes: None,
             ignores_date_offset: time.is_some() && may_be_local && zone_overrides_dates(table, date),
         }
     }
@@ -64,7 +99,13 @@ impl TimeCell {
                 }
                 Some((date, Some(parse(time, self.is_end)?)))
             }
-            None => Some((parse(self.date, self.is_end)?, None)),
+            None => {
+                let mut written = parse(self.date, self.is_end)?;
+                if let Some(unit) = self.includes {
+                    written.date = written.date.map(|date| unit.after(date));
+                }
+                Some((written, None))
+            }
         }
     }
 }
