@@ -84,15 +84,17 @@ fn gate_the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
         "batteries",
         "lines",
         "auction",
+        "few-batteries",
+        "tanks",
         "read-long",
         "read-small",
     ];
     assert_eq!(jobs, [each, each].concat(), "{report}");
-    let cut_share = rows[10]["cut_share"].as_f64().expect("the larger job with lines");
+    let cut_share = rows[12]["cut_share"].as_f64().expect("the larger job with lines");
     assert!((0.15..0.3).contains(&cut_share), "{cut_share}");
     let wide = std::fs::metadata(kept.join("20-wide/meters.csv")).expect("it is kept");
     assert_eq!(
-        (&rows[7]["values"], &rows[7]["bytes"]),
+        (&rows[9]["values"], &rows[9]["bytes"]),
         (&(25 * 192).into(), &wide.len().into())
     );
 }

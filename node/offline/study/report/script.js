@@ -161,6 +161,7 @@ function cuts(id, map, members, color) {
 const extras = [
   ["shapley_distance", `distance from fair bills, ${data.currency}`, data.decimals], ["coalitions_better_alone", "coalitions better alone", 0],
   ["battery_gap", `battery gap, ${data.currency}`, data.decimals],
+  ["shifted_kwh", "shifted, kWh", 1], ["saving_by_shifting", `saved by shifting, ${data.currency}`, data.decimals],
 ].filter(([key]) => data.variants.some((one) => key in one.details));
 
 const swept = data.variants.filter((one) => one.sweep?.values.length);

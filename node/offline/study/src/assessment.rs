@@ -294,7 +294,11 @@ impl Assessment<'_> {
                 (
                     (0..community.member.len())
                         .any(|member| charge(details, member) != charge(&self.details[0], member)),
-                    "cars end with another charge than in the baseline, relative to their start; `saving` and CO2 include that energy (see `stored_wh`)",
+                    if details.shifted.is_empty() {
+                        "cars end with another charge than in the baseline, relative to their start; `saving` and CO2 include that energy (see `stored_wh`)"
+                    } else {
+                        "flexible loads or cars end with another charge than in the baseline; `saving` and CO2 include that energy (see `stored_wh`)"
+                    },
                 ),
                 (
                     (community.ppa.iter()).any(|ppa| {

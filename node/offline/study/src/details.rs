@@ -14,12 +14,14 @@ pub(crate) const CHARTED: usize = 12;
 #[derive(Debug, Default)]
 pub(crate) struct Details {
     pub(crate) coverage: Coverage,
-    /// By member, if there are batteries: the watt-hours that its cars charged, less what they fed back.
+    /// By member, if there are batteries: the watt-hours that its cars and flexible loads charged, less what they fed back.
     pub(crate) car_use: Vec<i64>,
-    /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
+    /// By member, if there are batteries: the watt-hours in its cars and flexible loads at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
     /// By member, if there are batteries: the watt-hours that its stationary ones delivered from their initial charge.
     pub(crate) initial_delivery: Vec<i64>,
+    /// By member, if there are flexible loads: the metered watt-hours that they drew in another quarter-hour.
+    pub(crate) shifted: Vec<i64>,
     pub(crate) lines: Option<LineResults>,
     pub(crate) net_flow: NetFlow,
     /// By member: the bill and the unserved energy without trading, if they were computed with the variant's own battery schedules.

@@ -254,6 +254,8 @@ impl PreparedStudy {
     fn simulate(self, mut progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
         let (values, count) = (self.values, self.variants.len());
         let inputs = Inputs::new(&self.variants[0].community, &values)?;
+        // Runs without shifting have their own cache of plans, so that they don't evict the one that the next variant reuses.
+        let unshifted = inputs.without_plans();
         let mut fairness = trade::fairness::Fairness::default();
         let (mut variants, mut headline) = (Vec::<Simulated>::new(), 1);
         for (index, mut variant) in self.variants.into_iter().enumerate() {
@@ -275,8 +277,12 @@ impl PreparedStudy {
             let note = fairness
                 .assess(&variant.community, &inputs, &outcome, &mut details)
                 .map_err(within)?;
-            if let Some(note) = note.filter(|_| index < CHARTED) {
-                details.notes.push(format!("{}: {note}", variant.name));
+            let shifting = trade::shifting::assess(&variant.community, &unshifted, &outcome, &mut details)
+                .map_err(within)?;
+            if index < CHARTED {
+                for note in note.into_iter().chain(shifting) {
+                    details.notes.push(format!("{}: {note}", variant.name));
+                }
             }
             trade::saved_trades::record_or_check(&mut variant.community, &mut details);
             let block = variant.community.trades.as_ref();

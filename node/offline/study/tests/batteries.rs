@@ -324,3 +324,34 @@ fn a_community_battery_plans_with_the_share_of_an_agreement() {
         .map(|(_, outcome)| outcome.accounts[0].from_grid);
     assert_eq!(Vec::from_iter(from_grid), [2_000, 0, 0, 600]);
 }
+
+#[test]
+fn a_community_battery_plans_against_what_other_agreements_leave() {
+    let values = meters(&[
+        ("Roof", &[(0, 1_000), (0, 1_000), (0, 1_000), (0, 0)]),
+        ("Flat", &[(0, 0), (0, 0), (0, 0), (4_000, 0)]),
+        ("Shop", &[(1_000, 0), (0, 0), (0, 0), (0, 0)]),
+    ]);
+    // An agreement for all that is available leaves the battery nothing, but only if it comes first.
+    for (priority, delivery, charged) in [
+        (1, "matched", [0.0, 1_000.0, 1_000.0, 0.0]),
+        (3, "matched", [0.0, 1_000.0, 1_000.0, 0.0]),
+        (3, "as_available", [0.0, 1_000.0, 1_000.0, 0.0]),
+        (1, "as_available", [0.0; 4]),
+    ] {
+        let terms = community(&["Roof", "Flat", "Shop"], "buy = '30 ct'\nsell = '4 ct'")
+            + &format!(
+                "[[ppa]]\nseller = 'Roof'\nbuyer = 'Flat'\nprice = '15 ct'\npriority = 2
+                [[ppa]]\nseller = 'Roof'\nbuyer = 'Shop'\nprice = '15 ct'\npriority = {priority}\ndelivery = '{delivery}'
+                [[battery]]\nname = 'b'\nmembers = ['Flat']\ncapacity = '3 kWh'\npower = '12 kW'\nefficiency = '90 %'\ncontrol = 'community'"
+            );
+        let study = run(&terms, &values);
+
+        assert_eq!(
+            numbers(&study, "quarters", "charged_wh"),
+            charged,
+            "{priority} {delivery}"
+        );
+        assert_eq!(column(&study, "variants", "battery_gap"), ["", ""]);
+    }
+}

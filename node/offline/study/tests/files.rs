@@ -197,3 +197,21 @@ fn no_guess_needs_a_layout_that_settles_every_point() {
         [400]
     );
 }
+
+#[test]
+fn values_that_were_spread_over_days_are_warned_of_by_member() {
+    let terms = "name = 't'\ntime_zone = 'UTC'\ntariff = [{ name = 't', buy = '30 ct' }]\n\
+                 files = [{ path = 'home.csv' }, { path = 'roof.csv', layout = { time_format = '%F', stamp = 'start', counter = false } }]\n\
+                 member = [{ name = 'Anna', meters = ['home'] }, { name = 'Ben', meters = ['roof'] }]";
+    let hours = String::from_iter((0..72).map(|hour| format!("{},300\n", 1_748_736_000 + hour * 3_600)));
+    let home = format!("start,consumption (Wh)\n{hours}");
+    let roof = "Date,Yield (kWh)\n2025-06-01,21.6\n2025-06-02,0\n2025-06-03,9.5\n";
+    let (study, folder) = study(terms, &[("home.csv", &home), ("roof.csv", roof)]).expect("it runs");
+
+    let words = "values of Ben (2 days) were spread evenly";
+    assert!(study.values.warnings().concat().contains(words));
+    assert!(study.values.notes.concat().contains(&format!("warning: {words}")));
+    study.write(&folder.path().join("out")).expect("written");
+    let report = std::fs::read_to_string(folder.path().join("out/report.html")).expect("the report");
+    assert!(report.contains(&format!("\"warnings\":[\"{words}")));
+}

@@ -12,6 +12,7 @@ mod corporate;
 mod dated;
 mod fairness;
 mod files;
+mod flexible;
 mod folder;
 mod invoices;
 mod keys;

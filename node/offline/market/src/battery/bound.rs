@@ -73,8 +73,10 @@ fn internal_prices(fleets: &[Fleet<'_>], values: &[Vec<i128>], net: &[i64], pric
 /// At a negative price it may charge and discharge in the same step, which can only lower the result.
 fn least_cost(fleet: Fleet<'_>, prices: &[i64]) -> i128 {
     let (mut battery, count) = (fleet.battery.clone(), fleet.count);
-    // No step moves more than the capacity.
-    battery.max_rise = battery.max_rise.min(battery.capacity);
+    // No step moves more than the capacity, unless a load drains the store meanwhile.
+    if battery.load.is_none() {
+        battery.max_rise = battery.max_rise.min(battery.capacity);
+    }
     battery.max_fall = battery.max_fall.min(battery.capacity);
     let fleet = Fleet {
         battery: &battery,

@@ -50,6 +50,8 @@ pub enum Violation {
     Departure { state: i64, needed: i64 },
     /// The schedule ends with a `state` below what is `needed` to reach a later departure.
     End { state: i64, needed: i64 },
+    /// A flexible load has a `demand` above what is `available` from its store and the step's charging.
+    Demand { demand: i64, available: i64 },
 }
 
 impl Error {
@@ -112,8 +114,14 @@ impl fmt::Display for Violation {
                 f,
                 "the schedule discharges {energy} Wh, but the battery can deliver only {available} Wh"
             ),
+            Self::Demand { demand, available } => write!(
+                f,
+                "the load needs {demand} Wh, but the store and the schedule provide only {available} Wh"
+            ),
             Self::Away => f.write_str("the car is away, so the energy must be 0"),
-            Self::FeedBack => f.write_str("the car may not feed back, so the energy must not be negative"),
+            Self::FeedBack => {
+                f.write_str("the car or load may not feed back, so the energy must not be negative")
+            }
             Self::Departure { state, needed } => {
                 write!(f, "the car departs with {state} Wh, but needs {needed} Wh")
             }

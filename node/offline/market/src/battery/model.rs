@@ -1,4 +1,6 @@
-//! What a battery can do: its limits, its losses, and the trips of a car.
+//! What a battery can do: its limits, its losses, the trips of a car, and the demand on a flexible load's store.
+
+use std::sync::Arc;
 
 use super::error::{Error, Violation, check_range};
 
@@ -28,7 +30,7 @@ impl Trip {
     }
 }
 
-/// A stationary battery or an electric car. Every value of this type has a feasible schedule.
+/// A stationary battery, an electric car or the store of a flexible load. Every value of this type has a feasible schedule.
 ///
 /// With efficiency η, charging e Wh at the terminals stores ⌊e·η⌋, and discharging e Wh takes ⌈e/η⌉ from the state.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +45,16 @@ pub struct Battery {
     pub(super) max_fall: i64,
     /// Each trip, with the least state at departure from which all later trips are possible too.
     trips: Vec<(Trip, i64)>,
+    pub(super) load: Option<Load>,
+}
+
+/// A load that drains a store while that stays plugged in.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Load {
+    /// By step, in Wh.
+    demand: Arc<[i32]>,
+    /// By step: the least state afterwards from which the final state can still be reached.
+    floors: Arc<[i32]>,
 }
 
 /// What holds in one step.
@@ -74,6 +86,7 @@ impl Battery {
             max_rise: 0,
             max_fall: 0,
             trips: Vec::new(),
+            load: None,
         };
         battery.max_rise = battery.change(power);
         battery.max_fall = -battery.change(-power);
@@ -129,6 +142,43 @@ impl Battery {
         Ok(self)
     }
 
+    /// A lossless store that begins full, never feeds back, and loses `demand` Wh in each step. Charging on arrival thus draws
+    /// exactly the demand. With `ends_full`, every schedule draws as much in all.
+    #[doc(hidden)]
+    pub fn flexible_load(
+        capacity: i64,
+        power: i64,
+        demand: Arc<[i32]>,
+        ends_full: bool,
+    ) -> Result<Self, Error> {
+        let mut store = Self::new(capacity, power, ONE)?.into_car(capacity, &[], false)?;
+        for (step, energy) in demand.iter().enumerate() {
+            check_range("the demand in Wh", Some(step), (*energy).into(), 0, power)?;
+        }
+
+        let mut floors = vec![0; demand.len()];
+        let mut floor = if ends_full { capacity } else { 0 };
+        for (step, energy) in demand.iter().enumerate().rev() {
+            // No demand exceeds the power, so no floor exceeds the capacity, which fits.
+            floors[step] = floor as i32;
+            floor = (floor + i64::from(*energy) - power).max(0);
+        }
+
+        store.load = Some(Load {
+            demand,
+            floors: floors.into(),
+        });
+        Ok(store)
+    }
+
+    /// The Wh that a flexible load takes from its store in a step; 0 for any other battery.
+    #[doc(hidden)]
+    #[inline]
+    pub fn demand(&self, step: usize) -> i64 {
+        let energy = self.load.as_ref().and_then(|load| load.demand.get(step));
+        energy.map_or(0, |energy| (*energy).into())
+    }
+
     /// Starts operating the battery one step at a time.
     pub fn start(&self) -> Operation {
         Operation {
@@ -170,7 +220,11 @@ impl Battery {
                 power: self.power,
             }),
             _ if energy < 0 && self.max_fall == 0 => Err(Violation::FeedBack),
-            _ => match state + self.change(energy) {
+            _ => match state - self.demand(step) + self.change(energy) {
+                ..0 if self.load.is_some() => Err(Violation::Demand {
+                    demand: self.demand(step),
+                    available: state + energy,
+                }),
                 ..0 => Err(Violation::Empty {
                     energy: -energy,
                     available: -self.terminals(-state),
@@ -186,6 +240,11 @@ impl Battery {
 
     #[inline]
     pub(super) fn status(&self, step: usize) -> Status {
+        if let Some(load) = &self.load {
+            let floor = load.floors.get(step).map_or(0, |floor| (*floor).into());
+            return Status::Plugged { floor };
+        }
+
         let next = self
             .trips
             .partition_point(|(trip, _)| trip.returns as usize <= step);
@@ -219,11 +278,8 @@ impl Battery {
     #[doc(hidden)]
     #[inline]
     pub fn step_from(&self, step: usize, state: i64, wanted: i64) -> (i64, i64) {
-        self.towards(
-            step,
-            state,
-            state + self.change(wanted.clamp(-self.power, self.power)),
-        )
+        let change = self.change(wanted.clamp(-self.power, self.power));
+        self.towards(step, state, state - self.demand(step) + change)
     }
 
     /// Like [`Self::step_from`], for a step towards the state `target`.
@@ -233,6 +289,7 @@ impl Battery {
         match self.status(step) {
             Status::Away { drain, .. } => (0, state - drain),
             Status::Plugged { floor } => {
+                let state = state - self.demand(step);
                 let change = target.max(floor).min(self.capacity) - state;
                 let change = change.max(-self.max_fall).min(self.max_rise);
                 let energy = self.terminals(change);
@@ -300,7 +357,8 @@ impl Operation {
     /// A car charges more than wanted if it would otherwise miss a departure. The results always form a valid schedule.
     pub fn apply(&mut self, wanted: i64) -> i32 {
         let power = self.battery.power;
-        self.move_to(self.state + self.battery.change(wanted.clamp(-power, power)))
+        let change = self.battery.change(wanted.clamp(-power, power));
+        self.move_to(self.state - self.battery.demand(self.step) + change)
     }
 
     /// Takes one step towards the state `target`. A discharge stops short of it by what would not yield a whole Wh.

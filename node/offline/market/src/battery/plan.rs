@@ -104,7 +104,9 @@ impl Fleet<'_> {
                 Status::Plugged { floor } => {
                     offer(step, &mut pieces);
                     moves[step][0] = fall;
-                    (low, high) = (low - fall, high + rise);
+                    let demand = battery.demand(step) * count;
+                    low -= fall + demand;
+                    high += rise - demand;
                     floor * count
                 }
                 Status::Away { drain, .. } => {
@@ -154,7 +156,7 @@ impl Fleet<'_> {
         let mut state = self.battery.initial * self.count;
         let follow = |(step, &[fall, rise]): (usize, &[i64; 2])| {
             state += match self.battery.status(step) {
-                Status::Plugged { .. } => rise - fall,
+                Status::Plugged { .. } => rise - fall - self.battery.demand(step) * self.count,
                 Status::Away { drain, .. } => -drain * self.count,
             };
             operation.move_to(if self.count == 1 {

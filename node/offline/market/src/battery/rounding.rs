@@ -8,9 +8,13 @@ impl Battery {
     ///
     /// `most` is the real power limit in Wh per step, rounded up.
     pub fn fit(&self, schedule: &[i32], most: i64) -> Result<Vec<i32>, Error> {
-        if self.states(schedule).is_ok() {
-            return Ok(schedule.to_vec());
+        match self.states(schedule) {
+            Ok(_) => return Ok(schedule.to_vec()),
+            // A flexible load has no losses to round.
+            Err(error) if self.load.is_some() => return Err(error),
+            Err(_) => {}
         }
+
         self.check_exactly(schedule, most)?;
         let mut operation = self.start();
         let follow = |&wanted: &i32| {

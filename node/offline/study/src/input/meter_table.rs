@@ -12,6 +12,7 @@ use crate::input::community::terms::MemberModel;
 use crate::input::deduplication::Deduplicator;
 use crate::input::error::abbreviate;
 use crate::input::meter_values::{self, MeterValues};
+use crate::input::served_meters::{self, Demand};
 use crate::input::timeline::Timeline;
 use crate::input::{limits, sources};
 use crate::{CommunityError, Error};
@@ -107,6 +108,7 @@ impl MeterTable {
         }
         files.missing = abbreviated(missing);
         files.add_warnings(&readings.overruled.lines(&names));
+        files.warn_of_spreading(covered.meters().map(|id| (&**id, covered.spread(id, &period))));
         let warnings = files.warnings();
         let reading = MeterReading {
             table,
@@ -171,6 +173,29 @@ impl MeterTable {
             columns.push(flows);
         }
         let mut values = MeterValues::new(period.start, columns);
+        for load in community.flexible_loads() {
+            let id = load.meter.as_str();
+            let Some(rows) = by_meter.get(id) else {
+                return Err(served_meters::unknown(&load, &Vec::from_iter(by_meter.keys().copied())).into());
+            };
+            unassigned.remove(id);
+
+            let within = rows.iter().map(epoch).filter(|epoch| period.contains(epoch));
+            let gaps = gaps(id, within, period, &clock)?;
+            if !gaps.is_empty() {
+                let whose = format!("{} ({id})", community.member[load.member].name);
+                missing.push(clock.missing(&whose, &gaps) + ", counted as 0");
+            }
+
+            let mut demand = Demand::new(period.clone());
+            for row in rows {
+                demand.add(epoch(row), self.used[*row]);
+                demand.add(epoch(row), -self.made[*row]);
+            }
+            values.add_warnings(demand.warning(id).as_slice());
+            values.served.insert(id.to_owned(), demand.finish(&load, &clock)?);
+        }
+
         values.missing = abbreviated(missing);
         values.add_warnings(&assignment.warnings);
         if !unassigned.is_empty() {

@@ -15,6 +15,7 @@ use crate::input::error::abbreviate;
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
+use crate::input::served_meters::{self, Demand, ServedMeters};
 use crate::input::sources::expand_glob;
 use crate::input::{layout_syntax, parallel};
 use crate::{CommunityError, Error};
@@ -36,6 +37,9 @@ struct Column {
 #[derive(Clone, Debug, Default)]
 pub struct MeterValues {
     columns: Vec<Column>,
+    pub(crate) served: ServedMeters,
+    /// The warning about values that were spread over days, which is also among the notes.
+    pub(crate) spread_warning: Option<String>,
     /// The price and CO2 series, by name.
     pub(crate) series: BTreeMap<String, Series>,
     /// The batteries' schedule files.
@@ -88,7 +92,9 @@ impl MeterValues {
             return Err(CommunityError::about("files", message).into());
         }
         let clock = Clock::of(community.time_zone.as_deref());
-        let wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
+        let served = community.served_meters();
+        let mut wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
+        wanted.extend(served.keys().map(String::as_str));
         let mut values = Self::default();
         let (mut paths, mut entries) = (Vec::new(), Vec::new());
         for (entry, files) in community.files.iter().enumerate() {
@@ -113,6 +119,29 @@ impl MeterValues {
             |member, meter| unknown_meter(member, meter, &ids, &wanted),
         )?;
         (values.first, values.end) = (assignment.epochs.start, assignment.epochs.end);
+        for load in community.flexible_loads() {
+            if readings.epochs(&load.meter).is_none() {
+                return Err(
+                    served_meters::unknown(&load, &Vec::from_iter(ids.iter().map(|id| &**id))).into(),
+                );
+            }
+
+            let mut demand = Demand::new(values.epochs());
+            readings
+                .drain(&load.meter, |epoch, drawn| demand.add(epoch, drawn))
+                .map_err(|found| conflict_error(&found, &names, &clock))?;
+            let whose = format!("{} ({})", community.member[load.member].name, load.meter);
+            for gaps in covered.gaps(&load.meter, &values.epochs()) {
+                values
+                    .missing
+                    .push(clock.missing(&whose, &gaps) + ", counted as 0");
+            }
+            values.add_warnings(demand.warning(&load.meter).as_slice());
+            values
+                .served
+                .insert(load.meter.clone(), demand.finish(&load, &clock)?);
+        }
+
         let overruled = readings.overruled.clone();
         values.columns =
             columns(&assignment, readings).map_err(|found| conflict_error(&found, &names, &clock))?;
@@ -135,7 +164,47 @@ impl MeterValues {
         }
         values.find_gaps(&community.member, &assignment, &covered, &clock);
         values.load_series(community, folder)?;
+
+        let mut spread = Vec::new();
+        for meters in &assignment.meters {
+            let counts = meters.iter().map(|(meter, epochs)| covered.spread(meter, epochs));
+            spread.push(counts.max().unwrap_or(0));
+        }
+        for (meter, member) in &served {
+            spread[*member] = spread[*member].max(covered.spread(meter, &values.epochs()));
+        }
+        values.warn_of_spreading(
+            community
+                .member
+                .iter()
+                .map(|member| member.name.as_str())
+                .zip(spread),
+        );
         Ok(values)
+    }
+
+    /// Warns of the members or meters that have quarter-hours whose values were spread over a day or more.
+    pub(super) fn warn_of_spreading<'a>(&mut self, quarters: impl Iterator<Item = (&'a str, u64)>) {
+        let mut affected = Vec::new();
+        for (name, count) in quarters.filter(|(_, count)| *count > 0) {
+            // Rounding evens out the days on which clocks change.
+            let days = ((count + 48) / 96).max(1);
+            affected.push(format!(
+                "{name} ({days} {})",
+                if days == 1 { "day" } else { "days" }
+            ));
+        }
+        if affected.is_empty() {
+            return;
+        }
+
+        let warning = format!(
+            "values of {} were spread evenly over a day or more, so trades and savings may be far off: a solar roof then feeds in all \
+             night. Use files with hours or quarter-hours",
+            abbreviate(&Vec::from_iter(affected.iter().map(String::as_str)), NAMED)
+        );
+        self.notes.push(format!("warning: {warning}"));
+        self.spread_warning = Some(warning);
     }
 
     /// Reads the community's price and CO2 series for the epochs of these values. [`Self::load`] includes this.
@@ -151,9 +220,10 @@ impl MeterValues {
         Ok(())
     }
 
-    /// Returns the gaps, and what was assumed in reading the files.
+    /// Returns the gaps, the values that were spread over days, and what was assumed in reading the files.
     pub fn warnings(&self) -> Vec<String> {
         let mut all = self.missing.clone();
+        all.extend(self.spread_warning.clone());
         all.extend(self.assumed.iter().take(NAMED).cloned());
         if self.assumed.len() > NAMED {
             all.push(format!(

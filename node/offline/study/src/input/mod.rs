@@ -17,6 +17,7 @@ mod random_ppa;
 pub(crate) mod rows;
 pub(crate) mod schedule;
 pub(crate) mod series;
+pub(crate) mod served_meters;
 pub(crate) mod sources;
 mod sweep;
 pub(crate) mod tariff;

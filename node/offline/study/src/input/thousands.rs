@@ -8,7 +8,9 @@ use toml::{Table, Value};
 use crate::CommunityError;
 
 /// Keys whose values are names, which may look like quantities.
-const NAMES: [&str; 7] = ["name", "parent", "seller", "buyer", "member", "meters", "column"];
+const NAMES: [&str; 8] = [
+    "name", "parent", "seller", "buyer", "member", "meters", "column", "serves",
+];
 
 /// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to the caller.
 pub(super) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {

@@ -205,6 +205,11 @@ fn community(file: &Table, name: &str, described: &Model) -> Result<Model, Commu
         let message = "the members and their meters must be the same in every variant";
         return Err(CommunityError::about("member", message).within(name));
     }
+    if read.served_meters() != described.served_meters() {
+        let message = "the meters in `serves` and their owners must be the same in every variant, or the bills would cover other loads; \
+                       to run a load as it was metered, write control = \"on-arrival\"";
+        return Err(CommunityError::about("battery", message).within(name));
+    }
     let mut pairs = read.member.iter().zip(&described.member);
     let has_other_dates = pairs.any(|(own, other)| {
         own.terms != other.terms

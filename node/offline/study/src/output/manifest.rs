@@ -158,7 +158,8 @@ impl Certified {
 }
 
 /// Returns the digest of the meter values, however they were supplied. It covers the first epoch and the one after the last (8 bytes
-/// each), then for each member and epoch the watt-hours used and produced (4 bytes each), all little-endian.
+/// each), then for each member and epoch the watt-hours used and produced (4 bytes each), and then for each served meter,
+/// by id, and each epoch the watt-hours drawn (4 bytes), all little-endian.
 pub(crate) fn meter_values_digest(study: &Study) -> String {
     let (mut hasher, mut bytes) = (Hasher::default(), Vec::new());
     hasher.add(&study.values.first.to_le_bytes());
@@ -168,6 +169,11 @@ pub(crate) fn meter_values_digest(study: &Study) -> String {
         for (used, made) in study.values.of_member(member) {
             bytes.extend_from_slice(&(u64::from(made) << 32 | u64::from(used)).to_le_bytes());
         }
+        hasher.add(&bytes);
+    }
+    for demand in study.values.served.values() {
+        bytes.clear();
+        bytes.extend(demand.iter().flat_map(|drawn| drawn.to_le_bytes()));
         hasher.add(&bytes);
     }
     hasher.finish()

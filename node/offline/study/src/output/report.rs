@@ -154,11 +154,13 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         .filter(|index| *index < CHARTED || *index == headline)
         .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
+    let mut warnings = Vec::from_iter(study.values.spread_warning.clone());
+    warnings.extend(assessment.warnings());
     Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "agreed": agreed, "notes": study.values.notes,
         "decimals": billing::currency::decimals(&community.currency),
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
-        "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": assessment.warnings(),
+        "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": warnings,
     }))
 }
 

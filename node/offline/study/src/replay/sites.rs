@@ -151,7 +151,7 @@ impl Sites {
             let prices = replay.epochs().map(|epoch| table.of_tariff(tariff, epoch));
             Vec::from_iter(prices.map(|prices| [prices.buy, prices.sell, prices.within]))
         };
-        let battery = |block: &BatteryBlock| json!({"name": block.name, "capacity": block.capacity.0, "power": block.power / 4, "efficiency": block.efficiency.0});
+        let battery = |block: &BatteryBlock| json!({"name": block.name, "capacity": block.capacity.0, "power": block.power / 4, "efficiency": block.efficiency()});
         let agreements = replay.agreements();
         let site = |&member: &usize| {
             let trading = || replay.epochs().filter(|epoch| replay.is_member(*epoch, member));

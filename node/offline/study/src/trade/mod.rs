@@ -22,6 +22,7 @@ mod price_units;
 mod quarter;
 pub(crate) mod saved_trades;
 mod sharing;
+pub(crate) mod shifting;
 pub(crate) mod stepping;
 mod supplier;
 mod totals;
@@ -56,6 +57,16 @@ impl<'a> Inputs<'a> {
             energy: values.total(),
             last_plan: batteries::LastPlan::default(),
         })
+    }
+
+    /// Returns the same inputs with an empty cache of plans.
+    pub(crate) fn without_plans(&self) -> Self {
+        Self {
+            values: self.values,
+            timeline: Arc::clone(&self.timeline),
+            energy: self.energy,
+            last_plan: batteries::LastPlan::default(),
+        }
     }
 
     /// Returns the prices of a variant.

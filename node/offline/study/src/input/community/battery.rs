@@ -1,4 +1,4 @@
-//! The `[[battery]]` blocks: stationary batteries and electric cars.
+//! The `[[battery]]` blocks: stationary batteries, electric cars and flexible loads.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -27,10 +27,13 @@ pub(crate) struct BatteryBlock {
     /// In watts.
     #[serde(deserialize_with = "watts")]
     pub(crate) power: i64,
-    pub(crate) efficiency: Share,
+    /// Only a flexible load has none.
+    pub(super) efficiency: Option<Share>,
     pub(crate) control: Control,
     /// A battery with this key is a car.
     pub(crate) trips: Option<Vec<TripBlock>>,
+    /// A battery with this key is the store of a flexible load: the meter that drains it.
+    pub(crate) serves: Option<String>,
     pub(crate) initial: Option<WattHours>,
     pub(crate) feeds_back: Option<bool>,
     /// Whether it also serves its neighbours when a line is full.
@@ -147,6 +150,16 @@ impl BatteryBlock {
         self.members.iter().any(|pattern| matches(pattern, member))
     }
 
+    /// Whether it is neither a car nor a flexible load, which have a demand of their own and are part of the baseline.
+    pub(crate) fn is_stationary(&self) -> bool {
+        self.trips.is_none() && self.serves.is_none()
+    }
+
+    /// Returns the efficiency in millionths.
+    pub(crate) fn efficiency(&self) -> i64 {
+        self.efficiency.map_or(WHOLE, |share| share.0.into())
+    }
+
     /// Whether the battery can store anything.
     pub(crate) fn can_store(&self) -> bool {
         self.capacity.0 > 0 && self.power >= 4
@@ -159,6 +172,10 @@ impl BatteryBlock {
 
     /// Returns the watt-hours stored when the study begins.
     pub(crate) fn initial_charge(&self) -> i64 {
+        if self.serves.is_some() {
+            return self.capacity.0;
+        }
+
         let largest_need = self
             .trips
             .iter()
@@ -172,14 +189,13 @@ impl BatteryBlock {
 
     /// Returns the watt-hours that a stationary battery has delivered from its initial charge, if it ends with `stored`.
     pub(crate) fn initial_delivery(&self, stored: i64) -> i64 {
-        (self.initial_charge() - stored).max(0) * i64::from(self.efficiency.0) / WHOLE
+        (self.initial_charge() - stored).max(0) * self.efficiency() / WHOLE
     }
 
     /// Returns the battery without its trips and its initial charge.
     pub(crate) fn stationary(&self) -> Result<Battery, CommunityError> {
         let reason = "`efficiency` must be from 1 % to 100 %, `capacity` at most 1000 MWh, and `power` at most 4000 MW";
-        Battery::new(self.capacity.0, self.power / 4, self.efficiency.0.into())
-            .map_err(|_| self.error(reason))
+        Battery::new(self.capacity.0, self.power / 4, self.efficiency()).map_err(|_| self.error(reason))
     }
 
     /// Returns an error about this block.
@@ -203,10 +219,17 @@ impl BatteryBlock {
             }
         }
 
+        if self.serves.is_some() {
+            return self.check_flexible_load();
+        }
+        if self.efficiency.is_none() {
+            return Err(self.error("`efficiency` is missing; add it, as in efficiency = \"95 %\""));
+        }
+
         let is_for_cars = self.feeds_back.is_some() || self.control == Control::OnArrival;
         match &self.trips {
             None if is_for_cars => Err(self.error(
-                "`feeds_back` and \"on-arrival\" are for cars; remove that from a home battery, or add `trips` if this is a car",
+                "`feeds_back` and \"on-arrival\" are for cars; remove that from a home battery, or add `trips` if this is a car, or `serves` for a flexible load",
             )),
             Some(trips) if trips.len() > limits::TRIPS => {
                 Err(self.error(format!("`trips` has at most {} entries", limits::TRIPS)))
@@ -255,15 +278,16 @@ impl Model {
             }
             block.check(self)?;
         }
-        Ok(())
+        self.check_served_meters()
     }
 
-    /// Returns the baseline: no trading and no stationary batteries. Cars still need their energy, and charge on arrival.
+    /// Returns the baseline: no trading and no stationary batteries. Cars and flexible loads still need their energy, and
+    /// charge on arrival.
     pub(crate) fn baseline(&self) -> Self {
         let mut baseline = self.without_trading();
-        baseline.batteries.retain(|block| block.trips.is_some());
-        for car in &mut baseline.batteries {
-            car.control = Control::OnArrival;
+        baseline.batteries.retain(|block| !block.is_stationary());
+        for block in &mut baseline.batteries {
+            block.control = Control::OnArrival;
         }
         baseline
     }

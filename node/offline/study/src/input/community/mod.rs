@@ -8,6 +8,7 @@ mod check;
 mod check_terms;
 pub(crate) mod fairness;
 pub(crate) mod file;
+pub(crate) mod flexible;
 pub(crate) mod keys;
 pub(crate) mod layouts;
 pub(crate) mod lines;

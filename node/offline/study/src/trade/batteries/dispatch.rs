@@ -8,11 +8,11 @@ use market::battery::Battery;
 use meters::Clock;
 
 use super::cuts::{Cuts, split};
-use super::{Plan, Unit, trips};
+use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
 use crate::details::Details;
 use crate::input::community::Model;
-use crate::input::community::battery::Control;
+use crate::input::community::battery::{BatteryBlock, Control};
 use crate::input::community::lines::Tree;
 use crate::input::limits;
 use crate::input::meter_values::MeterValues;
@@ -36,16 +36,37 @@ enum Wish {
     Planned,
 }
 
-/// The batteries of a `[[battery]]` block.
+/// The batteries of a `[[battery]]` block, or one member's flexible load.
 struct Kind {
     battery: Battery,
     initial: i64,
     wish: Wish,
     is_shared: bool,
-    is_car: bool,
+    /// Whether it is a car or a flexible load.
+    has_demand: bool,
 }
 
 impl Kind {
+    /// `battery` builds the model, with or without the charge that it should end the study with.
+    fn new(
+        block: &BatteryBlock,
+        battery: impl Fn(bool) -> Result<Battery, CommunityError>,
+    ) -> Result<Self, CommunityError> {
+        Ok(Self {
+            // The charge at the end of the study is only a wish: no trip needs it, so it is never unserved.
+            battery: battery(false)?,
+            initial: block.initial_charge(),
+            wish: match block.control {
+                Control::OwnUse => Wish::Balance(battery(true)?),
+                Control::OnArrival => Wish::FullPower,
+                Control::Schedule(_) => Wish::Schedule,
+                Control::OwnBill | Control::Community => Wish::Planned,
+            },
+            is_shared: block.shared,
+            has_demand: !block.is_stationary(),
+        })
+    }
+
     /// Returns the energy and the state afterwards for a step of a schedule, which is taken exactly if possible.
     fn follow(&self, step: usize, state: i64, planned: i64) -> (i64, i64) {
         let (rounded, after) = self.battery.step_from(step, state, planned);
@@ -63,8 +84,8 @@ impl Kind {
         if after >= *target {
             return (energy, after);
         }
-        // A plan discharges while energy is dear, so only a trip justifies buying then.
-        let may_charge = planned >= 0 || self.is_car;
+        // A plan discharges while energy is dear, so only a demand of its own justifies buying then.
+        let may_charge = planned >= 0 || self.has_demand;
         self.battery
             .towards(step, state, if may_charge { *target } else { state.min(*target) })
     }
@@ -75,8 +96,10 @@ struct Setup {
     tree: Option<Tree>,
     /// The plan before lines and agents act, which has the same units.
     unlimited: Arc<Plan>,
-    /// By block.
+    /// By block, followed by one for each unit that is a flexible load.
     kinds: Vec<Kind>,
+    /// By unit: its index in `kinds`.
+    kind_of: Vec<usize>,
     /// By member.
     scales: Vec<Factor>,
     /// The units, with each member's in the order of the file.
@@ -122,21 +145,25 @@ impl Setup {
     ) -> Result<Self, CommunityError> {
         let (clock, mut kinds) = (Clock::of(community.time_zone.as_deref()), Vec::new());
         for block in &community.batteries {
-            kinds.push(Kind {
-                // The charge at the end of the study is only a wish: no trip needs it, so it is never unserved.
-                battery: trips::battery(block, false, timeline, &clock)?,
-                initial: block.initial_charge(),
-                wish: match block.control {
-                    Control::OwnUse => Wish::Balance(trips::battery(block, true, timeline, &clock)?),
-                    Control::OnArrival => Wish::FullPower,
-                    Control::Schedule(_) => Wish::Schedule,
-                    Control::OwnBill | Control::Community => Wish::Planned,
-                },
-                is_shared: block.shared,
-                is_car: block.trips.is_some(),
-            });
+            kinds.push(Kind::new(block, |ends_charged| {
+                trips::battery(block, ends_charged, timeline, &clock)
+            })?);
         }
+
         let units = &unlimited.units;
+        let mut kind_of = Vec::new();
+        for unit in units {
+            let Some(demand) = &unit.demand else {
+                kind_of.push(unit.block);
+                continue;
+            };
+            let block = &community.batteries[unit.block];
+            kind_of.push(kinds.len());
+            kinds.push(Kind::new(block, |ends_full| {
+                loads::store(block, demand, ends_full)
+            })?);
+        }
+
         let (mut order, mut places) = (Vec::from_iter(0..units.len()), vec![(0, 0); units.len()]);
         order.sort_by_key(|unit| (units[*unit].member, units[*unit].block));
         for (place, &unit) in order.iter().enumerate() {
@@ -151,6 +178,7 @@ impl Setup {
             tree,
             unlimited,
             kinds,
+            kind_of,
             order,
             places,
         })
@@ -225,12 +253,18 @@ impl Dispatcher {
         loads.extend(row.iter().zip(&setup.scales).map(load));
         steps.clear();
         let (mut owner, mut net) = (usize::MAX, 0);
-        for (index, unit) in setup.unlimited.units.iter().enumerate() {
-            // As in planning, each battery sees its owner's load with the batteries before it.
+        let units = &setup.unlimited.units;
+        for (index, unit) in units.iter().enumerate() {
+            // As in planning, each battery sees its owner's load with the batteries before it, and the later flexible loads as metered.
             if std::mem::replace(&mut owner, unit.member) != unit.member {
-                net = loads[unit.member];
+                let own = units[index..]
+                    .iter()
+                    .take_while(|other| other.member == unit.member);
+                net = loads[unit.member] + own.map(|other| other.demand(step)).sum::<i64>();
             }
-            let kind = &setup.kinds[unit.block];
+            net -= unit.demand(step);
+
+            let kind = &setup.kinds[setup.kind_of[index]];
             let (state, planned) = (before[index][1].into(), now[index][0].into());
             let (wish, after) = match (decision(unit.member, setup.places[index].1), &kind.wish) {
                 (Some(wanted), Wish::Planned) => {
@@ -258,7 +292,7 @@ impl Dispatcher {
             flows,
             ..
         } = self;
-        let kind = |unit: usize| &setup.kinds[setup.unlimited.units[unit].block];
+        let kind = |unit: usize| &setup.kinds[setup.kind_of[unit]];
         batteries.clear();
         batteries.extend(setup.order.iter().map(|&unit| lines::Battery {
             member: setup.unlimited.units[unit].member,
@@ -300,6 +334,7 @@ impl Plan {
         let blank = |unit: &Unit| Unit {
             block: unit.block,
             member: unit.member,
+            demand: unit.demand.clone(),
             schedule: vec![0; steps],
             states: vec![0; steps],
         };
@@ -413,7 +448,7 @@ impl Plan {
         let mut units = self.units.iter().peekable();
         for (index, (member, cut)) in quarter.members.iter_mut().zip(cuts).enumerate() {
             let own = std::iter::from_fn(|| units.next_if(|unit| unit.member == index));
-            // Whatever still charges while load is cut is a car before a trip, and is cut first.
+            // Whatever still charges while load is cut is a car before a trip or a flexible load with an empty store, and is cut first.
             let charged: i64 = own.map(|unit| i64::from(unit.schedule[step].max(0))).sum();
             let [unserved, curtailed] = split(*cut);
             member.used -= (unserved - charged).max(0);
@@ -444,7 +479,8 @@ impl Plan {
         }
         let charges_too_late = |unit: &Unit| {
             let (kind, mut steps) = (&setup.kinds[unit.block], (self.first..).zip(&unit.schedule));
-            kind.is_car
+            kind.has_demand
+                && unit.demand.is_none()
                 && matches!(kind.wish, Wish::Balance(_))
                 && steps.any(|(epoch, energy)| *energy > 0 && self.cut(epoch, unit.member)[0] > 0)
         };

@@ -1,10 +1,11 @@
-//! The stage after metering: batteries and cars change their owners' need and surplus (docs/reference/community-file.md).
+//! The stage after metering: batteries, cars and flexible loads change their owners' need and surplus (docs/reference/community-file.md).
 //!
 //! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in parallel. With lines,
 //! `dispatch` then goes through the whole period once, and the plan also has what they cut.
 
 mod cuts;
 pub(super) mod dispatch;
+mod loads;
 pub(super) mod operated;
 mod planning;
 mod reach;
@@ -31,6 +32,8 @@ struct Unit {
     /// The index of its `[[battery]]` block.
     block: usize,
     member: usize,
+    /// For a flexible load, by step: the watt-hours that its meter has.
+    demand: Option<Arc<[i32]>>,
     /// By step: watt-hours at the terminals, positive for charging.
     schedule: Vec<i32>,
     /// By step: the watt-hours stored at its end.
@@ -151,6 +154,21 @@ impl Unit {
         let energy = i64::from(self.schedule[step]);
         [energy.max(0), (-energy).max(0), self.states[step].into()]
     }
+
+    /// Returns the watt-hours that a flexible load was metered with in a step; 0 for any other battery.
+    fn demand(&self, step: usize) -> i64 {
+        self.demand.as_ref().map_or(0, |demand| demand[step].into())
+    }
+
+    /// Returns the metered watt-hours that a flexible load didn't draw in their own quarter-hour.
+    fn shifted(&self) -> Option<i64> {
+        let steps = self.demand.as_ref()?.iter().zip(&self.schedule);
+        Some(
+            steps
+                .map(|(demand, drawn)| i64::from(demand - drawn).max(0))
+                .sum(),
+        )
+    }
 }
 
 impl Plan {
@@ -222,7 +240,11 @@ impl Plan {
             }
             variant.add(0, total);
             members.add(unit.member, total);
-            if blocks[unit.block].trips.is_some() {
+            if let Some(shifted) = unit.shifted() {
+                details.shifted.resize(count, 0);
+                details.shifted[unit.member] += shifted;
+            }
+            if !blocks[unit.block].is_stationary() {
                 details.car_use[unit.member] += total[0] - total[1];
                 details.car_charge[unit.member] += total[2] - blocks[unit.block].initial_charge();
             } else {
@@ -239,6 +261,12 @@ impl Plan {
         note(
             "The baseline has no stationary batteries, and its cars charge on arrival; savings don't include the cost of batteries",
         );
+        if !details.shifted.is_empty() {
+            note(
+                "Flexible loads run as metered in the baseline. Their stores lose no heat, so real ones save less; their energy counts \
+                 as `charged_wh`, not as `used_wh`",
+            );
+        }
         if self
             .units
             .iter()
@@ -251,12 +279,12 @@ impl Plan {
         if self
             .units
             .iter()
-            .any(|unit| blocks[unit.block].trips.is_none() && unit.states.last() > Some(&0))
+            .any(|unit| blocks[unit.block].is_stationary() && unit.states.last() > Some(&0))
         {
             note("What stationary batteries hold at the end (`stored_wh`) is no part of the savings");
         }
         let mut installed = self.units.iter().map(|unit| &blocks[unit.block]);
-        if installed.any(|block| block.trips.is_none() && block.initial_charge() > 0) {
+        if installed.any(|block| block.is_stationary() && block.initial_charge() > 0) {
             note(
                 "Savings and CO2 include the energy that stationary batteries hold at the start (`initial`), which costs nothing and is nobody's production",
             );
@@ -264,7 +292,7 @@ impl Plan {
         if self.is_joint && !self.has_lines() {
             note(
                 "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
-                  most that better schedules could save that customer",
+                  most that better schedules could save that customer, and is empty where the terms of trading allow no such bound",
             );
             let gap = self.gap.map(|gap| gap as f64 / 1e6);
             details.variant.push(("battery_gap", Column::Real(vec![gap])));

@@ -3,7 +3,7 @@
 use market::battery::Operation;
 use meters::Clock;
 
-use super::{Plan, trips};
+use super::{Plan, loads, trips};
 use crate::CommunityError;
 use crate::input::community::Model;
 use crate::input::timeline::Timeline;
@@ -34,10 +34,15 @@ impl Plan {
             .enumerate()
             .filter(|(_, unit)| unit.member == member)
         {
+            let block = &community.batteries[unit.block];
+            let battery = match &unit.demand {
+                Some(demand) => loads::store(block, demand, false)?,
+                None => trips::battery(block, false, timeline, &clock)?,
+            };
             batteries.push(Operated {
                 unit: index,
                 block: unit.block,
-                operation: trips::battery(&community.batteries[unit.block], false, timeline, &clock)?.start(),
+                operation: battery.start(),
             });
         }
         batteries.sort_by_key(|battery| battery.block);

@@ -7,7 +7,7 @@ use market::battery::{self, Battery, Error, PooledPrices, Prices};
 use meters::Clock;
 
 use super::reach::Reach;
-use super::{Plan, Unit, trips};
+use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
 use crate::input::community::Model;
 use crate::input::community::battery::{BatteryBlock, Control};
@@ -24,6 +24,14 @@ struct Planner<'a> {
     blocks: &'a [BatteryBlock],
     /// By block.
     batteries: Vec<Battery>,
+    /// By block and member. They replace the block's battery, because each has a demand of its own.
+    flexible: BTreeMap<(usize, usize), Flexible>,
+}
+
+/// One member's flexible load.
+struct Flexible {
+    demand: Arc<[i32]>,
+    store: Battery,
 }
 
 /// The buy and sell prices of the tariff that was last asked for.
@@ -74,12 +82,25 @@ pub(super) fn plan(
         blocks.iter().map(|block| owners(block).max(1)).sum(),
         &values.epochs(),
     )?;
-    let batteries = blocks.iter().map(|block| {
+
+    let mut batteries = Vec::new();
+    let mut flexible = BTreeMap::new();
+    for (index, block) in blocks.iter().enumerate() {
         let ends_charged = !matches!(block.control, Control::Schedule(_) | Control::OnArrival);
-        trips::battery(block, ends_charged, &table.timeline, &clock)
-    });
+        batteries.push(trips::battery(block, ends_charged, &table.timeline, &clock)?);
+        for (member, owner) in community.member.iter().enumerate() {
+            if block.belongs_to(&owner.name)
+                && let Some(demand) = loads::demand(block, &owner.name, values, &clock)?
+            {
+                let store = loads::store(block, &demand, ends_charged)?;
+                flexible.insert((index, member), Flexible { demand, store });
+            }
+        }
+    }
+
     let planner = Planner {
-        batteries: batteries.collect::<Result<_, _>>()?,
+        batteries,
+        flexible,
         community,
         values,
         table,
@@ -131,6 +152,15 @@ impl Planner<'_> {
         })
     }
 
+    fn battery(&self, block: usize, member: usize) -> &Battery {
+        let load = self.flexible.get(&(block, member));
+        load.map_or(&self.batteries[block], |load| &load.store)
+    }
+
+    fn demand(&self, block: usize, member: usize) -> Option<&Arc<[i32]>> {
+        self.flexible.get(&(block, member)).map(|load| &load.demand)
+    }
+
     fn blocks_of(&self, member: usize) -> impl Iterator<Item = usize> {
         let name = &self.community.member[member].name;
         (0..self.blocks.len()).filter(move |block| self.blocks[*block].belongs_to(name))
@@ -149,9 +179,22 @@ impl Planner<'_> {
             Control::OwnUse | Control::OwnBill => 1,
             Control::Community => 2,
         });
+
+        // A flexible load counts as metered until its turn, so that each plan can only improve on the baseline.
         let mut net = self.net(member);
+        for demand in blocks.iter().filter_map(|block| self.demand(*block, member)) {
+            add(&mut net, demand);
+        }
+
         for index in blocks {
-            let (block, battery) = (&self.blocks[index], &self.batteries[index]);
+            let block = &self.blocks[index];
+            let battery = self.battery(index, member);
+            if let Some(demand) = self.demand(index, member) {
+                for (net, drawn) in net.iter_mut().zip(demand.iter()) {
+                    *net -= i64::from(*drawn);
+                }
+            }
+
             let schedule = match &block.control {
                 Control::OnArrival => battery::charge_on_arrival(battery, net.len()),
                 Control::OwnUse => battery::own_use(battery, &net),
@@ -188,11 +231,12 @@ impl Planner<'_> {
 
     /// Checks a schedule and computes its states.
     fn unit(&self, block: usize, member: usize, schedule: Vec<i32>) -> Result<Unit, CommunityError> {
-        let states = self.batteries[block].states(&schedule);
+        let states = self.battery(block, member).states(&schedule);
         let states = states.map_err(|error| self.error(block, member, &error))?;
         Ok(Unit {
             block,
             member,
+            demand: self.demand(block, member).cloned(),
             // The largest capacity fits.
             states: states.iter().map(|state| *state as i32).collect(),
             schedule,
@@ -253,6 +297,45 @@ impl Planner<'_> {
         })
     }
 
+    /// Returns a member's net load with its batteries, except those that the community controls.
+    fn fixed_load(&self, member: usize, units: &[Unit]) -> Vec<i64> {
+        let mut net = self.net(member);
+        let own = units[units.partition_point(|unit| unit.member < member)..].iter();
+        for unit in own.take_while(|unit| unit.member == member) {
+            if !self.blocks[unit.block].serves_community() {
+                add(&mut net, &unit.schedule);
+            }
+        }
+        net
+    }
+
+    /// Returns what the rival agreements leave of their parties' net loads. A rival's need counts even if it has a lower priority
+    /// than a battery's owner, because the members gain nothing if a battery takes what another of them would have used.
+    fn left_by_rivals(&self, reach: &Reach, units: &[Unit]) -> BTreeMap<usize, Vec<i64>> {
+        let timeline = &self.table.timeline;
+        let mut loads = BTreeMap::new();
+        for rival in &reach.rivals {
+            let [mut seller, mut buyer] = [rival.seller, rival.buyer].map(|member| {
+                loads
+                    .remove(&member)
+                    .unwrap_or_else(|| self.fixed_load(member, units))
+            });
+            for ((seller, buyer), epoch) in seller.iter_mut().zip(&mut buyer).zip(timeline.epochs.clone()) {
+                let production = || self.production(rival.seller, epoch);
+                let served = rival.delivery(
+                    (-*seller).max(0),
+                    (*buyer).max(0),
+                    timeline.day(epoch).date,
+                    production,
+                );
+                *seller += served.taken;
+                *buyer -= served.covered;
+            }
+            loads.extend([(rival.seller, seller), (rival.buyer, buyer)]);
+        }
+        loads
+    }
+
     /// Adds up members' loads without the batteries that the community controls. With `reach`, only what those can serve counts.
     fn customer(
         &self,
@@ -263,14 +346,13 @@ impl Planner<'_> {
         let timeline = &self.table.timeline;
         let mut total = vec![0; timeline.epochs.clone().count()];
         let (mut pool, mut tariff) = (PooledPrices::new(total.len())?, LastTariff::default());
+        let mut left = reach
+            .map(|reach| self.left_by_rivals(reach, units))
+            .unwrap_or_default();
         for member in members {
-            let mut net = self.net(member);
-            let own = units[units.partition_point(|unit| unit.member < member)..].iter();
-            for unit in own.take_while(|unit| unit.member == member) {
-                if !self.blocks[unit.block].serves_community() {
-                    add(&mut net, &unit.schedule);
-                }
-            }
+            let mut net = left
+                .remove(&member)
+                .unwrap_or_else(|| self.fixed_load(member, units));
             if let Some(reach) = reach {
                 for (net, epoch) in net.iter_mut().zip(timeline.epochs.clone()) {
                     let production = |seller| self.production(seller, epoch);
@@ -313,7 +395,9 @@ impl Planner<'_> {
             return Ok(());
         };
         let invalid = |error: Error| first.error(trips::describe(&error, self.values.first, &self.clock));
-        let kinds: BTreeSet<_> = joint().map(|unit| &self.batteries[unit.block]).collect();
+        let kinds: BTreeSet<_> = joint()
+            .map(|unit| self.battery(unit.block, unit.member))
+            .collect();
         limits::check_battery_kinds(kinds.len(), &self.values.epochs())?;
         let has_dates = groups.keys().any(|days| days.contains(&false));
         plan.is_restricted = has_dates || joint().any(|unit| !reach.is_unrestricted(unit.member));
@@ -334,10 +418,10 @@ impl Planner<'_> {
             let (schedules, gap) = self
                 .for_group(group, &connected, &all, room.as_deref(), &mut plan.units)
                 .map_err(invalid)?;
-            // The bound holds only if all batteries were planned at once.
-            plan.gap = gap
-                .filter(|_| !has_dates)
-                .map(|gap| i64::try_from((gap + 999) / 1_000).unwrap_or(i64::MAX));
+            // The bound holds only if all batteries were planned at once, for a load that they can trade with freely.
+            if !plan.is_restricted && !reach.is_estimate() {
+                plan.gap = gap.map(|gap| i64::try_from((gap + 999) / 1_000).unwrap_or(i64::MAX));
+            }
             for (unit, schedule) in group.iter().zip(schedules) {
                 for ((net, energy), is_connected) in all.net.iter_mut().zip(&schedule).zip(&connected) {
                     *net += i64::from(*energy) * i64::from(*is_connected);
@@ -377,7 +461,7 @@ impl Planner<'_> {
     ) -> Result<(Vec<Vec<i32>>, Option<i128>), Error> {
         let batteries: Vec<Battery> = group
             .iter()
-            .map(|unit| self.batteries[units[*unit].block].clone())
+            .map(|unit| self.battery(units[*unit].block, units[*unit].member).clone())
             .collect();
         let start: Vec<Vec<i32>> = group
             .iter()

@@ -18,6 +18,47 @@ struct Link {
     periods: [Period; 2],
 }
 
+/// An agreement between two members without such a battery. What it delivers is not there for the batteries.
+#[derive(PartialEq, Eq)]
+pub(super) struct Rival {
+    pub(super) seller: usize,
+    pub(super) buyer: usize,
+    limit: Limit,
+    /// Whether it takes the seller's surplus, before any battery can, even if the buyer has no need for it.
+    ignores_need: bool,
+    /// Of the agreement, and of both memberships.
+    periods: [Period; 3],
+}
+
+impl Rival {
+    /// Returns the watt-hours that it takes from a `surplus`, and the part of a `need` that these cover.
+    pub(super) fn delivery(
+        &self,
+        surplus: i64,
+        need: i64,
+        date: Date,
+        production: impl FnOnce() -> i64,
+    ) -> Served {
+        if !self.periods.iter().all(|period| period.contains(date)) {
+            return Served::default();
+        }
+
+        let offered = self.limit.energy(production).min(surplus);
+        let covered = offered.min(need);
+        Served {
+            taken: if self.ignores_need { offered } else { covered },
+            covered,
+        }
+    }
+}
+
+/// What a [`Rival`] does in a quarter-hour, in watt-hours.
+#[derive(Default)]
+pub(super) struct Served {
+    pub(super) taken: i64,
+    pub(super) covered: i64,
+}
+
 /// How one member can exchange energy with the others.
 #[derive(PartialEq, Eq)]
 pub(super) struct Access {
@@ -34,6 +75,8 @@ pub(super) struct Access {
 #[derive(PartialEq, Eq)]
 pub(super) struct Reach {
     pub(super) members: Vec<Access>,
+    /// In merit order.
+    pub(super) rivals: Vec<Rival>,
     /// Whether any pooled surplus can meet any pooled need.
     is_open: bool,
     /// Trades are made for the batteries' schedules, so these must not depend on the trades.
@@ -89,12 +132,57 @@ impl Reach {
                 }
             }
         }
-        Self {
+        let mut reach = Self {
             members,
+            rivals: Vec::new(),
             is_open,
             root_limits: community.root_limits(),
             has_table: community.trades.is_some(),
+        };
+        reach.rivals = reach.find_rivals(community);
+        reach
+    }
+
+    fn find_rivals(&self, community: &Model) -> Vec<Rival> {
+        let mut ranked = Vec::from_iter(community.physical_agreements().zip(community.merit_order()));
+        ranked.sort_by_key(|(_, rank)| *rank);
+
+        let mut rivals = Vec::new();
+        let mut has_served_owner = vec![false; self.members.len()];
+        for (ppa, _) in ranked.into_iter().filter(|(ppa, _)| !ppa.is_void()) {
+            let [seller, buyer] =
+                [&ppa.seller, &ppa.buyer].map(|name| community.member_index(name).expect("checked"));
+            if self.members[seller].is_owner || self.members[buyer].is_owner {
+                has_served_owner[seller] = true;
+                continue;
+            }
+            // Between members who pool everything, a delivery leaves the joint load as it is.
+            if self.is_unrestricted(seller) && self.is_unrestricted(buyer) {
+                continue;
+            }
+
+            rivals.push(Rival {
+                seller,
+                buyer,
+                limit: Limit::of(ppa),
+                ignores_need: match ppa.delivery {
+                    Delivery::Firm => true,
+                    Delivery::AsAvailable => !has_served_owner[seller],
+                    Delivery::Matched | Delivery::Cfd => false,
+                },
+                periods: [
+                    ppa.period,
+                    self.members[seller].period,
+                    self.members[buyer].period,
+                ],
+            });
         }
+        rivals
+    }
+
+    /// Whether the joint load only estimates what agreements deliver, so that no bound on its cost holds for the bills.
+    pub(super) fn is_estimate(&self) -> bool {
+        !self.rivals.is_empty() || self.members.iter().any(|member| !member.links.is_empty())
     }
 
     /// Whether all of a member's need and surplus can meet that of the others, while it is a member.

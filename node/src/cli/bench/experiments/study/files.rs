@@ -10,6 +10,7 @@ use jiff::tz::TimeZone;
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 
+const FILES: &str = "{ path = '*.csv' }";
 const ZONE: &str = "Europe/Vienna";
 /// 1 January 2026 in that zone, in Unix seconds.
 const START: i64 = 1_767_222_000;
@@ -17,6 +18,10 @@ const START: i64 = 1_767_222_000;
 const ROOFS: u32 = 4;
 /// The homes on a line.
 const LINE_HOMES: usize = 20;
+/// Of ten homes, this many have a heat pump.
+const PUMPS: u32 = 3;
+/// The file of the heat pumps, which the pattern for the other meter files doesn't match.
+const PUMP_FILE: &str = "pumps.txt";
 /// Quarter-hours in a small file.
 const MONTH: u32 = 30 * 96;
 
@@ -85,7 +90,10 @@ impl Town {
     pub(super) fn write(self, shape: Shape, folder: &Path) -> io::Result<u64> {
         let all = folder.join("meters.csv");
         match shape {
-            Shape::Wide => write_file(all, |out| self.wide(out)),
+            Shape::Wide => {
+                write_file(folder.join(PUMP_FILE), |out| self.pumps(out))?;
+                write_file(all, |out| self.wide(out))
+            }
             Shape::Long => write_file(all, |out| self.long(out)),
             Shape::Small => self.small(folder),
         }
@@ -104,6 +112,24 @@ impl Town {
             let loads = (0..self.homes).map(|home| used(home, quarter));
             for value in loads.chain((0..self.homes).filter_map(|home| made(home, quarter))) {
                 write!(out, ",{value}")?;
+            }
+        }
+        writeln!(out)
+    }
+
+    fn homes_with_pumps(self) -> impl Iterator<Item = u32> {
+        (0..self.homes).filter(|home| home % 10 < PUMPS)
+    }
+
+    fn pumps(self, out: &mut BufWriter<File>) -> io::Result<()> {
+        write!(out, "start")?;
+        for home in self.homes_with_pumps() {
+            write!(out, ",Pump{}_load_Wh", name(home))?;
+        }
+        for quarter in 0..self.quarters {
+            write!(out, "\n{}", seconds(quarter))?;
+            for home in self.homes_with_pumps() {
+                write!(out, ",{}", random([u32::MAX - 1 - home, quarter], 400))?;
             }
         }
         writeln!(out)
@@ -163,6 +189,17 @@ impl Town {
         std::iter::once(root).chain(lanes).collect()
     }
 
+    /// Like [`Self::community`], with a store in each home that has a heat pump. `kind` has the keys for a battery or a tank.
+    /// Both read the pumps' file, so that they differ only in their stores.
+    pub(super) fn with_stores(self, kind: &str) -> String {
+        let owners = Vec::from_iter(self.homes_with_pumps().map(name));
+        let block = format!(
+            "[[battery]]\nname = 'store'\nmembers = {owners:?}\ncapacity = '3 kWh'\npower = '3 kW'\ncontrol = 'own-bill'\n{kind}\n"
+        );
+        self.community(&block)
+            .replace(FILES, &format!("{FILES}, {{ path = '{PUMP_FILE}' }}"))
+    }
+
     /// A community of all homes that shares by demand, with `more` blocks.
     pub(super) fn community(self, more: &str) -> String {
         let members = (0..self.homes).map(|home| format!("[[member]]\nname = '{}'\n", name(home)));
@@ -186,7 +223,7 @@ fn times(quarters: u32, zone: &str, format: &str) -> io::Result<Vec<String>> {
 
 fn head() -> String {
     format!(
-        "name = 'Town'\ntime_zone = '{ZONE}'\ngrid_co2 = '200 g/kWh'\nfiles = [{{ path = '*.csv' }}]\n\
+        "name = 'Town'\ntime_zone = '{ZONE}'\ngrid_co2 = '200 g/kWh'\nfiles = [{FILES}]\n\
          [[tariff]]\nname = 'standard'\nbuy = '22 ct'\nsell = '7 ct'\ngrid = '11 ct'\ngrid_community = '7 ct'\n"
     )
 }

@@ -29,7 +29,7 @@ const AUCTION: &str = "[market]\nkind = 'uniform'\nbids = { random = 7 }\n";
 /// The options of this experiment.
 #[derive(Debug, Clone, Args)]
 pub(super) struct StudyOptions {
-    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files, sharing, batteries, lines, an auction.
+    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files, sharing, batteries, lines, an auction, flexible loads.
     #[arg(long = "study", value_name = "HOMES", num_args = 0..=1, default_missing_value = "1000", value_parser = clap::value_parser!(u32).range(10..=10_000))]
     pub(super) homes: Option<u32>,
     /// The days that those studies cover.
@@ -81,7 +81,7 @@ pub(super) async fn run(
             let (bytes, totals) = generate(town, shape, folder.clone()).await?;
             for job in jobs(town, shape) {
                 let label = format!(
-                    "{:<10} {homes:>5} homes, {:>6.1} MB",
+                    "{:<13} {homes:>5} homes, {:>6.1} MB",
                     job.name,
                     bytes as f64 / 1e6
                 );
@@ -117,7 +117,7 @@ pub(super) async fn run(
 /// The studies of one shape of files. A job that measures reading has a single member, so that it computes no trades.
 ///
 /// `sharing` shares energy in proportion to demand, and the others add to that. The lines are overloaded in about a fifth of the
-/// quarter-hours, so that their job includes the cutting of load.
+/// quarter-hours, so that their job includes the cutting of load. `few-batteries` and `tanks` have stores in the same three of ten homes.
 fn jobs(town: Town, shape: Shape) -> Vec<Job> {
     let job = |name, community, is_optional| Job {
         name,
@@ -132,6 +132,8 @@ fn jobs(town: Town, shape: Shape) -> Vec<Job> {
             job("batteries", town.community(BATTERIES), true),
             job(LINES, town.community(&(town.lines() + BATTERIES)), true),
             job("auction", town.community(AUCTION), true),
+            job("few-batteries", town.with_stores("efficiency = '95 %'"), true),
+            job("tanks", town.with_stores("serves = 'Pump{member}'"), true),
         ],
         Shape::Long => vec![read("read-long")],
         Shape::Small => vec![read("read-small")],

@@ -1,0 +1,51 @@
+//! Turns a `[[battery]]` block with `serves` into one member's store.
+
+use std::sync::Arc;
+
+use market::battery::Battery;
+use meters::Clock;
+
+use crate::CommunityError;
+use crate::input::community::battery::BatteryBlock;
+use crate::input::meter_values::MeterValues;
+
+/// Returns the values that drain an owner's store, if the block is a flexible load.
+pub(super) fn demand(
+    block: &BatteryBlock,
+    owner: &str,
+    values: &MeterValues,
+    clock: &Clock,
+) -> Result<Option<Arc<[i32]>>, CommunityError> {
+    let Some(meter) = block.served_meter(owner) else {
+        return Ok(None);
+    };
+    let Some(demand) = values.served.get(&meter) else {
+        return Err(block.error(format!("the meter {meter} was not read for these meter values")));
+    };
+
+    // The highest value is the one that tells the user which power is enough.
+    let highest = values
+        .epochs()
+        .zip(demand.iter())
+        .min_by_key(|(_, drawn)| -**drawn);
+    if let Some((epoch, &drawn)) = highest
+        && i64::from(drawn) > block.power / 4
+    {
+        return Err(block.error(format!(
+            "the meter {meter} draws {drawn} Wh in the quarter-hour from {}, which `power` doesn't allow; raise it to at least {} W",
+            clock.moment(epoch),
+            4 * i64::from(drawn)
+        )));
+    }
+    Ok(Some(Arc::clone(demand)))
+}
+
+/// With `ends_full`, the store must end the study as it began, so that the load draws as much as in the baseline.
+pub(super) fn store(
+    block: &BatteryBlock,
+    demand: &Arc<[i32]>,
+    ends_full: bool,
+) -> Result<Battery, CommunityError> {
+    Battery::flexible_load(block.capacity.0, block.power / 4, Arc::clone(demand), ends_full)
+        .map_err(|error| block.error(error))
+}

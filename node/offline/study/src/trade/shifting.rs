@@ -1,0 +1,59 @@
+//! What flexible loads have shifted, and what that saved against the same variant with these loads as they were metered.
+
+use super::Inputs;
+use super::outcome::Outcome;
+use crate::CommunityError;
+use crate::details::Details;
+use crate::input::community::Model;
+use crate::table::Column;
+
+/// Adds the columns about flexible loads to a variant that has any. Returns a note if they have shifted energy.
+pub(crate) fn assess(
+    community: &Model,
+    inputs: &Inputs,
+    outcome: &Outcome,
+    details: &mut Details,
+) -> Result<Option<String>, CommunityError> {
+    if details.shifted.is_empty() {
+        return Ok(None);
+    }
+
+    let shifted: i64 = details.shifted.iter().sum();
+    let shifted_kwh = shifted as f64 / 1e3;
+    details
+        .members
+        .push(("shifted_wh", Column::Whole(details.shifted.clone())));
+    details.variant.push(("shifted_wh", Column::Whole(vec![shifted])));
+    details
+        .report
+        .insert("shifted_kwh".to_owned(), shifted_kwh.into());
+
+    // A table's trades were made for the shifted loads, and would be settled as imbalance without them.
+    if community.trades.is_some() {
+        return Ok(None);
+    }
+
+    let mut savings = vec![0; outcome.accounts.len()];
+    if let Some(unshifted) = community.without_shifting() {
+        let (before, _) = super::run(&unshifted, inputs)?;
+        for ((saving, before), now) in savings.iter_mut().zip(&before.accounts).zip(&outcome.accounts) {
+            *saving = before.bill - now.bill;
+        }
+    }
+    let saving: i64 = savings.iter().sum();
+    details
+        .members
+        .push(("saving_by_shifting", Column::money(savings)));
+    details
+        .variant
+        .push(("saving_by_shifting", Column::money([saving])));
+
+    let decimals = billing::currency::decimals(&community.currency) as usize;
+    Ok((shifted > 0).then(|| {
+        format!(
+            "flexible loads shifted {shifted_kwh:.1} kWh, which saved {:.decimals$} {}",
+            saving as f64 / 1e6,
+            community.currency
+        )
+    }))
+}
