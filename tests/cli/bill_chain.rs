@@ -198,3 +198,53 @@ fn the_folder_survives_repetitions_copies_and_mistakes() {
     assert_warns(&ann.send(6, 7), &["ann4.proof.json continues a bill that isn't"]);
     assert_eq!(ann.paid, 800);
 }
+
+#[test]
+fn a_proof_and_its_packed_copy_are_one_bill() {
+    let cluster = &Plan::nodes(1).start();
+    let mut ann = Buyer::new(cluster, "ann");
+    let first = format!("{} --since sent --out sent/ann0", ann.command(0, 1));
+    says(cluster, &format!("{first} --gzip"), 0, "ann0.proof.json.gz");
+    assert!(!cluster.path("sent/ann0.proof.json").exists());
+    let verify = "verify sent/ann0.proof.json.gz sent/ann0.invoice.html --genesis data/genesis.json";
+    says(cluster, verify, 0, "VALID:");
+
+    // The command replaces both forms, so neither is left as an earlier bill.
+    says(cluster, &first, 0, "Amount due: 2.00");
+    ann.correct(0, 3000);
+    says(cluster, &first, 2, "--force");
+    assert_warns(&ann.pay(&format!("{first} --force")), &[]);
+    says(cluster, verify, 0, "Amount due: 4.00");
+
+    assert_warns(&ann.send(2, 3), &[]);
+    fs::remove_file(cluster.path("sent/ann0.proof.json")).expect("a file");
+    assert_warns(&ann.send(4, 7), &[]);
+    assert_eq!(ann.paid, 1000);
+}
+
+#[test]
+fn only_a_file_that_may_be_the_assets_proof_blocks_its_bill() {
+    let cluster = &Plan::nodes(1).start();
+    let mut ann = Buyer::new(cluster, "ann");
+    ann.send(0, 1);
+    let next = format!("{} --since sent --max-input-mb 1", ann.command(2, 3));
+    let own = fs::read_to_string(cluster.path("sent/ann0.proof.json")).expect("a proof");
+    let other = own.replace("\"asset\":\"ann\"", "\"asset\":\"ben\"");
+
+    let padding = " ".repeat(1_000_000);
+    for (proof, code) in [(&other, 0), (&own, 2)] {
+        for content in [proof[..proof.len() - 9].to_owned(), format!("{proof}{padding}")] {
+            fs::write(cluster.path("sent/more.proof.json"), content).expect("a file");
+            says(cluster, &next, code, "");
+        }
+    }
+    says(
+        cluster,
+        &next.replace("-mb 1", "-mb 2"),
+        0,
+        "with corrections: 2.00",
+    );
+
+    fs::write(cluster.path("sent/cut.proof.json.gz"), [0x1f, 0x8b, 8]).expect("a file");
+    says(cluster, &next, 2, "cut.proof.json.gz: it can't be unpacked");
+}

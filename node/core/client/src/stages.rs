@@ -81,7 +81,8 @@ impl Gap {
 
 impl Client {
     /// [`Client::call`] without parsing the body.
-    pub(crate) fn call_raw<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
+    #[doc(hidden)]
+    pub fn call_raw<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
         if request.action != UpdateReading::NAME || self.signer().is_none() {
             return self.deliver(first, request);
         }

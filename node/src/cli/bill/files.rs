@@ -5,14 +5,28 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
+use flate2::Compression;
+use flate2::read::GzEncoder;
+
+use crate::cli::support::input_limit::InputLimit;
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Format, Proof};
 
-pub(super) const PROOF: &str = ".proof.json";
+const PROOF: &str = ".proof.json";
+const PACKED_PROOF: &str = ".proof.json.gz";
+
+/// How a bill is saved.
+#[derive(Clone, Copy)]
+pub(super) struct Options {
+    /// An earlier bill can't be made again, so it is replaced only on request.
+    pub(super) force: bool,
+    pub(super) gzip: bool,
+    pub(super) limit: InputLimit,
+}
 
 struct Output {
     path: PathBuf,
-    content: String,
+    content: Vec<u8>,
     /// How every bill begins in this format, if meter files can have the same ending.
     heading: Option<&'static str>,
 }
@@ -42,29 +56,33 @@ impl Output {
     }
 }
 
-/// An earlier bill can't be made again, so it is replaced only with `force`.
-pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, force: bool) -> Result<(), Failure> {
-    let output = |ending, content, heading| Output {
+pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, options: Options) -> Result<(), Failure> {
+    let json = proof.to_json() + "\n";
+    let needed_mb = options.limit.needed_for(&json);
+
+    let document = |ending, format, heading| Output {
         path: with_ending(name, ending),
-        content,
+        content: bill.render(format).into_bytes(),
         heading,
     };
-    let all = [
-        output(".invoice.html", bill.render(Format::Invoice), None),
-        output(PROOF, proof.to_json() + "\n", None),
-        output(".txt", bill.render(Format::Text), Some("Bill for ")),
-        output(".csv", bill.render(Format::Csv), Some("asset,kind,from,to,")),
-        output(".html", bill.render(Format::Html), None),
-    ];
+    let mut all = vec![document(".invoice.html", Format::Invoice, None)];
+    all.extend(proof_outputs(name, json, options.gzip)?);
+    all.extend([
+        document(".txt", Format::Text, Some("Bill for ")),
+        document(".csv", Format::Csv, Some("asset,kind,from,to,")),
+        document(".html", Format::Html, None),
+    ]);
     let (taken, outputs): (Vec<_>, Vec<_>) = all.into_iter().partition(Output::is_taken);
 
-    let equivalents = equivalents(name, bill).unwrap_or_default();
+    let saved = proof_paths(name);
+    let equivalents = saved
+        .iter()
+        .filter_map(|path| equivalents(path, bill, options.limit));
+    let equivalents = Vec::from_iter(equivalents.flatten());
     for output in &outputs {
-        let is_same = || {
-            fs::read_to_string(&output.path)
-                .is_ok_and(|old| old == output.content || equivalents.contains(&old))
-        };
-        if output.path.is_dir() || (!force && output.path.exists() && !is_same()) {
+        let is_same =
+            || fs::read(&output.path).is_ok_and(|old| old == output.content || equivalents.contains(&old));
+        if output.path.is_dir() || (!options.force && output.path.exists() && !is_same()) {
             return Err(output.failure("it exists with other contents; choose another --out, or add --force"));
         }
     }
@@ -79,14 +97,45 @@ pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, force: bool) -> Resu
             output.path.display()
         ));
     }
+    if let Some(megabytes) = needed_mb {
+        text::note(&format!(
+            "warning: the proof exceeds the limit on input, so `verify`, `invoice` and later bills with --since need \
+             --max-input-mb {megabytes} to read it. Tell its recipient, or bill shorter periods"
+        ));
+    }
     Ok(())
 }
 
-/// The saved proof and its invoice, if they are of the same bill. They may have the signatures of other voters, and count as equal.
-fn equivalents(name: &Path, bill: &Bill) -> Option<Vec<String>> {
-    let text = fs::read_to_string(proof_path(name)).ok()?;
-    let old = Bill::of(&Proof::parse(&text).ok()?).ok()?;
-    (old == *bill).then(|| vec![text, old.render(Format::Invoice)])
+/// The proof in the requested form. If the other form exists, it is replaced too, or it would count as another bill.
+fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, Failure> {
+    let [plain_path, packed_path] = proof_paths(name);
+    let output = |path, content| Output {
+        path,
+        content,
+        heading: None,
+    };
+
+    let mut outputs = Vec::new();
+    if gzip || packed_path.exists() {
+        let mut packed = Vec::new();
+        GzEncoder::new(json.as_bytes(), Compression::default())
+            .read_to_end(&mut packed)
+            .map_err(|why| Failure::Broken(format!("can't pack the proof: {why}")))?;
+        outputs.push(output(packed_path, packed));
+    }
+    if !gzip || plain_path.exists() {
+        outputs.push(output(plain_path, json.into_bytes()));
+    }
+    Ok(outputs)
+}
+
+/// A saved proof and its invoice, if they are of the same bill. They may have the signatures of other voters, and count as equal.
+fn equivalents(path: &Path, bill: &Bill, limit: InputLimit) -> Option<[Vec<u8>; 2]> {
+    let old = Bill::of(&Proof::parse(&limit.read(path, 0).ok()?).ok()?).ok()?;
+    if old != *bill {
+        return None;
+    }
+    Some([fs::read(path).ok()?, old.render(Format::Invoice).into_bytes()])
 }
 
 /// Writes under temporary names first, so that a full disk doesn't leave a mix of two bills.
@@ -106,8 +155,14 @@ fn write_all(outputs: &[Output]) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn proof_path(name: &Path) -> PathBuf {
-    with_ending(name, PROOF)
+/// Where the plain and the packed proof of this name belong.
+pub(super) fn proof_paths(name: &Path) -> [PathBuf; 2] {
+    [PROOF, PACKED_PROOF].map(|ending| with_ending(name, ending))
+}
+
+pub(super) fn is_named_like_proof(path: &Path) -> bool {
+    let name = path.to_string_lossy();
+    name.ends_with(PROOF) || name.ends_with(PACKED_PROOF)
 }
 
 /// Whether both paths lead to the same existing file.
@@ -118,10 +173,11 @@ pub(super) fn is_same(one: &Path, other: &Path) -> bool {
 
 /// Whether the proof that was saved under this name is directly in the folder.
 pub(super) fn is_in(name: &Path, folder: &Path) -> bool {
-    let proof = proof_path(name);
-    proof
-        .file_name()
-        .is_some_and(|file| is_same(&proof, &folder.join(file)))
+    proof_paths(name).iter().any(|proof| {
+        proof
+            .file_name()
+            .is_some_and(|file| is_same(proof, &folder.join(file)))
+    })
 }
 
 fn with_ending(name: &Path, ending: &str) -> PathBuf {

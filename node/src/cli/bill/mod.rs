@@ -5,6 +5,7 @@ mod chain;
 mod diagnosis;
 mod files;
 mod idle;
+mod owner;
 mod reconcile;
 mod sent;
 
@@ -19,12 +20,13 @@ use unicode_normalization::UnicodeNormalization as _;
 use self::reconcile::{Reconciliation, invalid};
 use self::sent::{NewBill, Sent};
 use super::support::client;
+use super::support::input_limit::InputLimit;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::support::wait_notice::with_notices;
 use super::{Failure, text};
 use server::base::output;
 use server::bill::{Bill, Format, Period, Proof, Since, Unconfirmed};
-use server::client::{ApiRequest, Client};
+use server::client::{ApiRequest, ApiResponse, Client};
 
 /// How long a request is retried.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -69,9 +71,14 @@ pub(super) struct Command {
     /// Replace the files of an earlier bill. A CSV or text file that isn't a bill is never replaced.
     #[arg(long, requires = "out")]
     force: bool,
+    /// Pack the proof, as NAME.proof.json.gz. It then has about a fifth of its size.
+    #[arg(long, requires = "out")]
+    gzip: bool,
     /// What to print.
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
+    #[command(flatten)]
+    limit: InputLimit,
     #[command(flatten)]
     connection: client::Connection,
 }
@@ -118,7 +125,12 @@ impl Command {
             self.check_is_unchanged(&client, &proof).await?;
         }
         if let Some(name) = &self.out {
-            files::save(name, &proof, &bill, self.force)?;
+            let options = files::Options {
+                force: self.force,
+                gzip: self.gzip,
+                limit: self.limit,
+            };
+            files::save(name, &proof, &bill, options)?;
         }
 
         if let Some(sent) = &sent {
@@ -147,7 +159,7 @@ impl Command {
             )));
         }
         if !path.is_dir() {
-            return Sent::from_file(path).map(Some);
+            return Sent::from_file(path, self.limit).map(Some);
         }
 
         let new = NewBill {
@@ -156,7 +168,7 @@ impl Command {
             out: self.out.as_deref(),
         };
         let client = self.connection.connect(PATIENCE).await?;
-        Sent::from_folder(&client, path, &new).await.map(Some)
+        Sent::from_folder(&client, path, &new, self.limit).await.map(Some)
     }
 
     /// The diagnosis is newer than the bill, so it may have seen values that the bill lacks.
@@ -256,12 +268,17 @@ fn request_for(proof: &Proof, period: &Period) -> balancing::Bill {
 async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failure> {
     // The bill is computed here, and the diagnosis covers the estimates, so the node is spared both.
     let request = ApiRequest::of(&request.format("proof"));
-    let response = client.call(0, &request).await?;
-    if let (422, Some(refusal)) = (response.status, response.refusal()) {
-        return Err(Failure::Usage(refusal.message));
+    let (node, response) = client.call_raw(0, &request).await?;
+    if !response.is_ok() {
+        let response = ApiResponse::of(response.clone(), client.address(node));
+        if let (422, Some(refusal)) = (response.status, response.refusal()) {
+            return Err(Failure::Usage(refusal.message));
+        }
+        response.ok(&request.action)?;
     }
+
     // A malformed proof is a failed verification, and gets that exit code.
-    serde_json::from_slice(response.ok(&request.action)?.to_string().as_bytes())
+    serde_json::from_slice(&response.body)
         .map_err(|error| Failure::Refused(format!("the node returned no proof of a bill: {error}")))
 }
 

@@ -145,6 +145,7 @@ impl Reconciliation<'_> {
         if self.sent.is_folder || part.coverage != Coverage::Gap {
             options += &format!(" --since {}", quoted(&self.sent.path.to_string_lossy()));
         }
+        options += &self.sent.limit.as_option();
         options += &format!(" --out {}", quoted(&self.unused_name(&period).to_string_lossy()));
 
         let asset = quoted(self.proof.asset.as_str());
@@ -172,7 +173,7 @@ impl Reconciliation<'_> {
             } else {
                 self.sent.path.with_file_name(file)
             };
-            if !files::proof_path(&name).exists() {
+            if !files::proof_paths(&name).iter().any(|path| path.exists()) {
                 return name;
             }
             number += 1;

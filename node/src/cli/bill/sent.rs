@@ -8,7 +8,8 @@ use protocol::request::cluster;
 use serde::Deserialize;
 
 use super::chain::{self, Charge, Cost, SentBill, Version};
-use super::files;
+use super::{files, owner};
+use crate::cli::support::input_limit::{InputLimit, read_unpacked};
 use crate::cli::support::period::PeriodOptions;
 use crate::cli::{Failure, text, verify};
 use server::bill::{Bill, Invalid, Period, Proof};
@@ -19,6 +20,7 @@ pub(super) struct Sent {
     /// The value of `--since`.
     pub(super) path: PathBuf,
     pub(super) is_folder: bool,
+    pub(super) limit: InputLimit,
     pub(super) bills: Vec<SentBill>,
     /// The proof that the new bill continues.
     pub(super) earlier: Option<Proof>,
@@ -33,11 +35,12 @@ pub(super) struct NewBill<'a> {
 }
 
 impl Sent {
-    pub(super) fn from_file(file: &Path) -> Result<Sent, Failure> {
-        let proof = read(file)?;
+    pub(super) fn from_file(file: &Path, limit: InputLimit) -> Result<Sent, Failure> {
+        let proof = read(file, limit)?;
         Ok(Sent {
             path: file.to_owned(),
             is_folder: false,
+            limit,
             bills: vec![checked(file, &proof)?],
             earlier: Some(proof),
         })
@@ -47,6 +50,7 @@ impl Sent {
         client: &Client,
         folder: &Path,
         new: &NewBill<'_>,
+        limit: InputLimit,
     ) -> Result<Sent, Failure> {
         let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
         let period = new.period.period(genesis.epoch_ms)?;
@@ -54,7 +58,7 @@ impl Sent {
         // Proofs are large, so only their charges are kept.
         let mut bills = Vec::new();
         for file in json_files(folder)? {
-            let Some(proof) = read_if_of(&file, new.asset)? else {
+            let Some(proof) = read_if_of(&file, new.asset, limit)? else {
                 continue;
             };
             if proof.genesis.cluster().to_string() == genesis.cluster.0.to_string() {
@@ -67,7 +71,9 @@ impl Sent {
             }
         }
         if let Some(name) = new.out {
-            remove_replaced(&mut bills, &files::proof_path(name))?;
+            for out in files::proof_paths(name) {
+                remove_replaced(&mut bills, &out)?;
+            }
         }
         refuse_overlap(&bills, &period)?;
         for bill in chain::orphans(&bills) {
@@ -80,7 +86,7 @@ impl Sent {
         let mut earlier = None;
         if let Some((bill, charge)) = chain::baseline(&bills, &period.range()) {
             text::note(&format!("This bill continues {}.", bill.file.display()));
-            let mut proof = read(&bill.file)?;
+            let mut proof = read(&bill.file, limit)?;
             let corrected = proof.since.take().and_then(|since| since.current);
             earlier = if proof.period.range() == charge.epochs {
                 Some(proof)
@@ -91,6 +97,7 @@ impl Sent {
         Ok(Sent {
             path: folder.to_owned(),
             is_folder: true,
+            limit,
             bills,
             earlier,
         })
@@ -128,8 +135,8 @@ fn wrong(path: &Path, why: impl Display) -> Failure {
     Failure::Usage(format!("--since {}: {why}", path.display()))
 }
 
-fn read(file: &Path) -> Result<Proof, Failure> {
-    verify::bill::parse(&verify::read(file)?).map_err(|why| wrong(file, why))
+fn read(file: &Path, limit: InputLimit) -> Result<Proof, Failure> {
+    verify::bill::parse(&limit.read(file, 0)?).map_err(|why| wrong(file, why))
 }
 
 fn checked(file: &Path, proof: &Proof) -> Result<SentBill, Failure> {
@@ -146,9 +153,12 @@ fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     for entry in fs::read_dir(folder).map_err(|why| wrong(folder, why))? {
         let entry = entry.map_err(|why| wrong(folder, why))?;
         let path = entry.path();
+        let name = entry.file_name();
+        let name = name.as_encoded_bytes();
+        let is_json = name.ends_with(b".json") || name.ends_with(b".json.gz");
         // macOS keeps a file's attributes under such a name.
-        let is_attributes = entry.file_name().as_encoded_bytes().starts_with(b"._");
-        if path.extension().is_some_and(|ending| ending == "json") && !path.is_dir() && !is_attributes {
+        let is_attributes = name.starts_with(b"._");
+        if is_json && !path.is_dir() && !is_attributes {
             files.push(path);
         }
     }
@@ -158,26 +168,31 @@ fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// `None` if the file is no proof of this asset's bill. A damaged proof is an error, because its period would be billed again.
-fn read_if_of(file: &Path, asset: &[String]) -> Result<Option<Proof>, Failure> {
-    #[derive(Deserialize)]
-    struct Outline {
-        asset: Option<String>,
-    }
-
-    let json = verify::read(file)?;
-    let has_format = json.contains("\"gridseal-bill/");
-    let is_candidate = match serde_json::from_str::<Outline>(&json) {
-        Ok(outline) => has_format && outline.asset.is_none_or(|named| asset.contains(&named)),
-        Err(_) => has_format || file.to_string_lossy().ends_with(files::PROOF),
-    };
-    if !is_candidate {
+fn read_if_of(file: &Path, asset: &[String], limit: InputLimit) -> Result<Option<Proof>, Failure> {
+    // An error matters only if the file may be this asset's, and then it happens again below.
+    let mut start = Vec::new();
+    let _ = read_unpacked(file, owner::START_BYTES, &mut start);
+    if owner::asset_in(&start).is_some_and(|owner| !asset.contains(&owner)) {
         return Ok(None);
     }
 
-    let proof =
-        verify::bill::parse(&json).map_err(|why| wrong(file, format!("{why}; restore it from a copy")))?;
-    Ok(asset.contains(&proof.asset.to_string()).then_some(proof))
+    let json = limit.read(file, 0)?;
+    let why = match verify::bill::parse(&json) {
+        Ok(proof) => return Ok(asset.contains(&proof.asset.to_string()).then_some(proof)),
+        Err(why) => why,
+    };
+
+    let has_format = json.contains("\"gridseal-bill/");
+    let is_broken = || files::is_named_like_proof(file) && serde_json::from_str::<Object>(&json).is_err();
+    if has_format || is_broken() {
+        return Err(wrong(file, format!("{why}; restore it from a copy")));
+    }
+    Ok(None)
 }
+
+/// Any JSON object, such as the proof of a community's invoice.
+#[derive(Deserialize)]
+struct Object {}
 
 /// Leaves out the bill that `--out` replaces, so that a repeated command makes the same bill.
 fn remove_replaced(bills: &mut Vec<SentBill>, out: &Path) -> Result<(), Failure> {

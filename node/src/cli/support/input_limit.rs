@@ -1,10 +1,11 @@
-//! Bounds what `verify` and `audit` read of other parties' files, before anything is parsed.
+//! Bounds what commands read of proofs and other parties' files, before anything is parsed.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use flate2::bufread::MultiGzDecoder;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
@@ -13,10 +14,13 @@ use crate::cli::Failure;
 
 const DEFAULT_MB: u64 = 256;
 
+/// How a file begins that is packed with gzip.
+const GZIP: [u8; 2] = [0x1f, 0x8b];
+
 // This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Args)]
 pub(in crate::cli) struct InputLimit {
-    /// Refuse input that is larger than this. The limits on JSON values and on line lengths grow with it, and so does memory use.
+    /// Refuse input that is larger than this when unpacked. The limits on JSON values and on line lengths grow with it, and so does memory use.
     #[arg(long, value_name = "MB", default_value_t = DEFAULT_MB, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     max_input_mb: u64,
 }
@@ -37,33 +41,59 @@ impl InputLimit {
         }
     }
 
-    /// Reads a file, or standard input for `-`. The bytes that are `held` already count towards the limit.
+    /// Reads a file, or standard input for `-`, and unpacks it if necessary. The bytes that are `held` already count towards the limit.
     pub(in crate::cli) fn read(self, path: &Path, held: u64) -> Result<String, Failure> {
-        let (source, size): (Box<dyn Read>, u64) = match path == Path::new("-") {
-            true => (Box::new(io::stdin()), 0),
-            false => (
-                Box::new(File::open(path).map_err(at(path))?),
-                path.metadata().map_err(at(path))?.len(),
-            ),
-        };
+        let mut size = 0;
+        if path != Path::new("-") {
+            size = path.metadata().map_err(at(path))?.len();
+        }
         self.check_size(path, held + size)?;
+
         let mut bytes = Vec::with_capacity(size as usize);
-        source
-            .take(self.bytes() - held + 1)
-            .read_to_end(&mut bytes)
-            .map_err(at(path))?;
+        read_unpacked(path, self.bytes() - held + 1, &mut bytes).map_err(at(path))?;
         self.check_size(path, held + bytes.len() as u64)?;
+
         let text = String::from_utf8(bytes).map_err(at(path))?;
-        check_json(path, &text, self.bytes() / 256)?;
-        if let Ok(WithBill { bill }) = serde_json::from_str(&text) {
+        self.check_typed(path, &text)?;
+        // This spares a bare proof a pass of the parser. Only an escape could hide the field's name.
+        if (text.contains("\"bill\"") || text.contains("\\u"))
+            && let Ok(WithBill { bill }) = serde_json::from_str(&text)
+        {
             self.check_untyped(path, bill.get())?;
         }
         Ok(text)
     }
 
+    /// A proof of a bill has an object or array in every 150 bytes, so its size is what limits it.
+    fn check_typed(self, path: &Path, text: &str) -> Result<(), Failure> {
+        check_json(path, text, self.bytes() / 256, self.bytes() / 128)
+    }
+
     /// For JSON that is parsed without a schema, which takes the most memory.
     pub(in crate::cli) fn check_untyped(self, path: &Path, text: &str) -> Result<(), Failure> {
-        check_json(path, text, self.bytes() / 1024)
+        check_json(path, text, self.bytes() / 1024, self.bytes() / 1024)
+    }
+
+    /// A value of `--max-input-mb` with which a proof can be read, unless both this limit and the default are enough.
+    pub(in crate::cli) fn needed_for(self, proof: &str) -> Option<u64> {
+        let fits = |limit: InputLimit| {
+            proof.len() as u64 <= limit.bytes() && limit.check_typed(Path::new(""), proof).is_ok()
+        };
+
+        let lowest = self.min(InputLimit::DEFAULT);
+        let mut limit = lowest;
+        while !fits(limit) {
+            limit.max_input_mb *= 2;
+        }
+        (limit > lowest).then_some(limit.max_input_mb)
+    }
+
+    /// The option that repeats this limit in a printed command, with a leading space.
+    pub(in crate::cli) fn as_option(self) -> String {
+        if self == InputLimit::DEFAULT {
+            return String::new();
+        }
+        format!(" --max-input-mb {}", self.max_input_mb)
     }
 
     /// Checks a study's results. Tables and certificates are read as streams, so only their lines are limited.
@@ -111,6 +141,31 @@ impl InputLimit {
     }
 }
 
+/// Appends up to `limit` bytes of a file's content. After an error, `bytes` has what came before it.
+pub(in crate::cli) fn read_unpacked(path: &Path, limit: u64, bytes: &mut Vec<u8>) -> io::Result<()> {
+    let source: Box<dyn Read> = if path == Path::new("-") {
+        Box::new(io::stdin())
+    } else {
+        Box::new(File::open(path)?)
+    };
+    // The packed bytes are limited too, because any number of them can unpack to nothing.
+    let mut source = source.take(limit);
+
+    let mut start = Vec::new();
+    source.by_ref().take(GZIP.len() as u64).read_to_end(&mut start)?;
+    let mut whole = start.as_slice().chain(source);
+    if start != GZIP {
+        return whole.read_to_end(bytes).map(drop);
+    }
+
+    let unpacked = MultiGzDecoder::new(BufReader::new(whole))
+        .take(limit)
+        .read_to_end(bytes);
+    unpacked
+        .map(drop)
+        .map_err(|why| io::Error::new(why.kind(), format!("it can't be unpacked: {why}")))
+}
+
 #[derive(Deserialize)]
 struct WithBill<'a> {
     #[serde(borrow)]
@@ -127,12 +182,12 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 fn exceeded(path: &Path, limit: &str) -> Failure {
     at(path)(format!(
-        "the input exceeds the limit of {limit}; if you trust its sender, `verify` and `audit` take a higher --max-input-mb"
+        "the input exceeds the limit of {limit}; if you trust its sender, `verify`, `audit`, `bill` and `invoice` take a higher --max-input-mb"
     ))
 }
 
-/// Allows `most` JSON documents, each with `most` objects and arrays and eight times as many values. Other text passes.
-fn check_json(path: &Path, text: &str, most: u64) -> Result<(), Failure> {
+/// Allows `most` JSON documents, each with eight times as many values, and `max_containers` objects and arrays. Other text passes.
+fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result<(), Failure> {
     if !text.trim_start().starts_with(['{', '[']) {
         return Ok(());
     }
@@ -149,10 +204,13 @@ fn check_json(path: &Path, text: &str, most: u64) -> Result<(), Failure> {
             b',' => values += 1,
             _ => continue,
         }
-        if documents > most || containers > most || values > 8 * most {
+        if documents > most || containers > max_containers || values > 8 * most {
             return Err(exceeded(
                 path,
-                &format!("{most} JSON objects and arrays, or {} values", 8 * most),
+                &format!(
+                    "{most} JSON documents, each with {max_containers} objects and arrays and {} values",
+                    8 * most
+                ),
             ));
         }
     }
@@ -166,6 +224,44 @@ mod tests {
 
     use super::*;
 
+    fn gzip(text: &str) -> Vec<u8> {
+        let mut packed = Vec::new();
+        let mut encoder = flate2::read::GzEncoder::new(text.as_bytes(), flate2::Compression::fast());
+        encoder.read_to_end(&mut packed).expect("in memory");
+        packed
+    }
+
+    #[test]
+    fn a_damaged_packed_file_never_gives_another_text() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("a.gz");
+        let text = r#"{"asset":"ann","epochs":[1,2,3]}"#;
+        let packed = gzip(text);
+
+        for place in GZIP.len()..packed.len() {
+            fs::write(&path, &packed[..place]).expect("written");
+            assert!(InputLimit::DEFAULT.read(&path, 0).is_err());
+
+            let mut damaged = packed.clone();
+            damaged[place] ^= 4;
+            fs::write(&path, damaged).expect("written");
+            assert!(
+                InputLimit::DEFAULT
+                    .read(&path, 0)
+                    .ok()
+                    .is_none_or(|read| read == text)
+            );
+        }
+    }
+
+    #[test]
+    fn the_advised_limit_is_enough() {
+        let limit = InputLimit { max_input_mb: 1 };
+        assert_eq!(limit.needed_for("{}"), None);
+        assert_eq!(limit.needed_for(&" ".repeat(1_000_001)), Some(2));
+        assert_eq!(limit.needed_for(&format!("[{}0]", "{},".repeat(20_000))), Some(4));
+    }
+
     #[test]
     fn long_wide_and_endless_input_is_refused() {
         let (limit, folder) = (
@@ -173,11 +269,13 @@ mod tests {
             tempfile::tempdir().expect("a folder"),
         );
         let path = folder.path().join("a.csv");
+        let packed = folder.path().join("a.gz");
         let objects = |count| format!("[{}0]", "{},".repeat(count));
         for (text, held, fits) in [
-            (objects(3000).repeat(3), 0, true),
-            (objects(4000), 0, false),
+            (objects(7000).repeat(3), 0, true),
+            (objects(8000), 0, false),
             (format!("{{\"bill\":{}}}", objects(1000)), 0, false),
+            (format!("{{\"\\u0062ill\":{}}}", objects(1000)), 0, false),
             (format!("[{}0]", "0,".repeat(32_000)), 0, false),
             ("{}".repeat(4000), 0, false),
             (",".repeat(1_000_000), 0, true),
@@ -185,6 +283,9 @@ mod tests {
         ] {
             fs::write(&path, &text).expect("written");
             assert_eq!(limit.read(&path, held).is_ok(), fits, "{text:.20} {held}");
+
+            fs::write(&packed, gzip(&text)).expect("written");
+            assert_eq!(limit.read(&packed, held).ok(), fits.then_some(text));
         }
         assert!(limit.check_results(folder.path()).is_err(), "one long line");
         assert!(limit.read(Path::new("/dev/zero"), 0).is_err());
@@ -199,7 +300,7 @@ mod tests {
                 .collect();
             let text = serde_json::json!([noise, {&noise: []}]).to_string();
             assert_eq!(
-                [2, 3].map(|most| check_json(Path::new(""), &text, most).is_ok()),
+                [2, 3].map(|most| check_json(Path::new(""), &text, most, most).is_ok()),
                 [false, true],
                 "{text}"
             );

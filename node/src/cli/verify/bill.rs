@@ -30,6 +30,10 @@ struct Outline {
 
 /// Whether the text claims to be a bill's proof, alone or with its bill.
 pub(super) fn is_proof(text: &str) -> bool {
+    // A proof as `bill` writes it is recognized without a pass over all of it.
+    if text.starts_with("{\"format\":\"gridseal-bill/") {
+        return true;
+    }
     text.contains("\"gridseal-bill/")
         && serde_json::from_str(text)
             .is_ok_and(|outline: Outline| outline.format.is_some() || outline.bill.is_some())
