@@ -10,6 +10,7 @@ mod host_files;
 mod hosts;
 mod late_signatures;
 mod market;
+mod ppa_invoices;
 mod reads;
 mod renewal;
 mod sites;

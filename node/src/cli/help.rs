@@ -31,6 +31,10 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
             ("forward", "Book the readings of live meters, from MQTT"),
             ("seal", "Seal the epochs of a period"),
             ("bill", "Make an asset's bill, with a proof"),
+            (
+                "invoice",
+                "Write a seller's invoice to one buyer, from a bill's proof",
+            ),
             ("community", "Operate an energy community, and write its invoices"),
             (
                 "verify",

@@ -19,6 +19,7 @@ mod fault_wording;
 mod forward;
 mod help;
 mod import;
+mod invoice;
 mod keys;
 mod log;
 mod member;
@@ -78,6 +79,7 @@ enum Command {
     Book(import::book::Book),
     Seal(seal::Command),
     Bill(bill::Command),
+    Invoice(invoice::Command),
     Verify(verify::Verify),
     Audit(audit::Audit),
     Keys(keys::Keys),
@@ -272,6 +274,7 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
         Command::Book(command) => async move { command.run().await }.boxed_local(),
         Command::Seal(command) => async move { command.run().await }.boxed_local(),
         Command::Bill(command) => async move { command.run().await }.boxed_local(),
+        Command::Invoice(command) => async move { command.run() }.boxed_local(),
         Command::Verify(command) => async move { command.run() }.boxed_local(),
         Command::Audit(command) => async move { command.run().await }.boxed_local(),
         Command::Keys(command) => async move { command.run().await }.boxed_local(),

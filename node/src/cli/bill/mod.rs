@@ -39,7 +39,8 @@ const POLL: Duration = Duration::from_secs(1);
 /// imbalance. It names the epochs that it doesn't cover, and says so if it isn't final.
 ///
 /// With --out NAME, send NAME.invoice.html and NAME.proof.json. The recipient checks them with
-/// `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`.
+/// `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both show all of the asset's contracts, so a
+/// seller with several buyers sends each a page of `gridseal invoice` instead.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The asset.
@@ -252,7 +253,7 @@ impl Command {
     }
 }
 
-fn has_future_epochs(proof: &Proof) -> bool {
+pub(super) fn has_future_epochs(proof: &Proof) -> bool {
     let last_start = proof.period.last.get().saturating_mul(proof.genesis.epoch_ms);
     last_start > jiff::Timestamp::now().as_millisecond().unsigned_abs()
 }

@@ -7,7 +7,9 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use super::ppa_invoice;
 use crate::cli::{Failure, text};
+use server::bill::ppa_invoice::is_page;
 use server::bill::{Bill, Format, Proof};
 
 /// A saved response of `balancing.bill`. Unlike `BillWithProof`, it keeps the bill as it was claimed, so that any change is detected.
@@ -53,13 +55,21 @@ pub(in crate::cli) fn parse(text: &str) -> Result<Proof, String> {
     parse_both(text).map(|(proof, _)| proof)
 }
 
-/// The bill with the verdict in words, and the bill itself.
+/// A proof that holds, and whose documents agree with it.
+pub(super) struct Verdict {
+    /// The bill and what was proved, in words.
+    pub(super) words: String,
+    pub(super) bill: Bill,
+    /// Whether the proof has all periods of the sellers' invoices among the documents; `None` if there is no such invoice.
+    pub(super) is_compared: Option<bool>,
+}
+
 pub(super) fn check(
     proof: &str,
     documents: &[(&Path, &str)],
     genesis: &Genesis,
     earlier: Option<&Proof>,
-) -> Result<(String, Bill), Failure> {
+) -> Result<Verdict, Failure> {
     let (proof, claimed) = parse_both(proof).map_err(Failure::Refused)?;
     let bill = Bill::verify(&proof, genesis)
         .map_err(|why| Failure::Refused(format!("the proof is invalid: {why}")))?;
@@ -77,7 +87,13 @@ pub(super) fn check(
         ));
     }
     let mut words = bill.render(Format::Text) + "\n";
+    let mut invoices = Vec::new();
     for (file, document) in documents {
+        if is_page(document) {
+            invoices.push(ppa_invoice::check(file, document, &proof, &bill)?);
+            continue;
+        }
+
         // Mail and editors change line endings.
         let fits = |form: &Bill| {
             Format::VERIFIED
@@ -139,5 +155,14 @@ pub(super) fn check(
     if let Some(warning) = proof.meter_gaps() {
         words += &format!("\nWarning: {}.", text::printable(&warning));
     }
-    Ok((words, bill))
+
+    for invoice in &invoices {
+        words += &format!("\n\n{}", invoice.words);
+    }
+    let is_compared = invoices.iter().map(|invoice| invoice.is_compared).min();
+    Ok(Verdict {
+        words,
+        bill,
+        is_compared,
+    })
 }

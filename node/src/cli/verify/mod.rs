@@ -4,6 +4,7 @@ pub(super) mod bill;
 mod clearing;
 mod conflicts;
 mod invoice;
+mod ppa_invoice;
 pub(super) mod results;
 mod trust;
 
@@ -21,12 +22,14 @@ use self::trust::{Verified, broken};
 use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::{Failure, text};
+use server::bill::ppa_invoice::is_page;
 use server::keys::{identity, jwks};
 use server::outln;
 
 /// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a study's folder of results.
 ///
-/// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be that bill in one of its formats.
+/// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be that bill in one of its formats,
+/// or pages of `gridseal invoice`, which are compared with the proof of either party.
 /// Likewise for a community's invoice: name its proof and its page, or the folder of a whole run.
 ///
 /// For seals, and for one response of market.clearing, trust comes only from a genesis.json that you hold (--genesis), or from your own
@@ -63,10 +66,12 @@ pub(super) struct Verify {
     /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender may have left epochs out.
     #[arg(long)]
     allow_unconfirmed: bool,
-    /// Refuse a bill that isn't final, and an invoice of a run with missing values.
+    /// Refuse a bill that isn't final, an invoice of a run with missing values, and a seller's invoice that corrects a period which
+    /// the proof lacks.
     #[arg(long)]
     strict: bool,
-    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", and for valid bills "confirmed" and "final".
+    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", for valid bills "confirmed" and "final",
+    /// and with a seller's invoice "compared", which is false if the proof lacks its corrected period.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -142,6 +147,13 @@ impl Verify {
         if let Some(place) = texts.iter().position(|text| bill::is_proof(text)) {
             return self.check_bill(&texts, place);
         }
+        if let Some(place) = texts.iter().position(|text| is_page(text)) {
+            return Err(Failure::Usage(format!(
+                "{}: a seller's invoice proves nothing by itself. Make your own bill of its period with `gridseal bill`, and name \
+                 that bill's proof too",
+                self.file[place].display()
+            )));
+        }
         if texts.iter().any(|text| invoice::is_invoice(text)) {
             return self.check_invoices(&self.file, |place, _| Ok(texts[place].clone()));
         }
@@ -198,27 +210,38 @@ impl Verify {
             &identity::read_genesis(genesis)?,
             earlier.as_ref(),
         );
-        let is_confirmed = verdict.as_ref().is_ok_and(|(_, bill)| bill.is_confirmed());
-        let not_final = verdict.as_ref().ok().and_then(|(_, bill)| bill.why_not_final());
-        let verdict = match &not_final {
-            Some(why) if self.strict => Err(Failure::Refused(format!("the bill is not final: {why}"))),
-            _ => verdict,
+
+        let verdict = match verdict.and_then(|verdict| self.accept(verdict)) {
+            Ok(verdict) => verdict,
+            Err(failure) => return self.print(Err(text::printable_failure(failure)), &[]),
         };
-        let accept = |(words, _)| {
-            match is_confirmed || self.allow_unconfirmed {
-            true => Ok(words),
-            false => Err(Failure::Refused(
+        let mut flags = vec![
+            ("confirmed", verdict.bill.is_confirmed()),
+            ("final", verdict.bill.is_final()),
+        ];
+        flags.extend(verdict.is_compared.map(|is_compared| ("compared", is_compared)));
+        self.print(Ok(verdict.words), &flags)
+    }
+
+    /// Applies --strict and --allow-unconfirmed to a valid bill.
+    fn accept(&self, verdict: bill::Verdict) -> Result<bill::Verdict, Failure> {
+        if self.strict
+            && let Some(why) = verdict.bill.why_not_final()
+        {
+            return Err(Failure::Refused(format!("the bill is not final: {why}")));
+        }
+        if self.strict && verdict.is_compared == Some(false) {
+            let message = "--strict: the invoice corrects a period that the proof lacks; make your bill with --since to include it";
+            return Err(Failure::Refused(message.to_owned()));
+        }
+        if !verdict.bill.is_confirmed() && !self.allow_unconfirmed {
+            return Err(Failure::Refused(
                 "too few nodes have confirmed this bill, so its contracts' terms aren't proved, and epochs may be missing or outdated; \
                  ask for a new bill, or see what it does prove with --allow-unconfirmed"
                     .to_owned(),
-            )),
+            ));
         }
-        };
-        let words = verdict.and_then(accept).map_err(text::printable_failure);
-        self.print(
-            words,
-            &[("confirmed", is_confirmed), ("final", not_final.is_none())],
-        )
+        Ok(verdict)
     }
 
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {

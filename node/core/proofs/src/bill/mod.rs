@@ -18,6 +18,8 @@ pub mod invoice;
 mod market;
 mod obstacles;
 mod period;
+#[doc(hidden)]
+pub mod ppa_invoice;
 mod proof;
 mod render;
 mod summary;

@@ -56,6 +56,12 @@ pub struct Party {
     pub vat_note: Option<String>,
 }
 
+/// Checks the length and the check digits of an IBAN.
+#[doc(hidden)]
+pub fn check_iban(text: &str) -> Result<(), CommunityError> {
+    check::iban(Some(text), "iban").map(drop)
+}
+
 impl Operation {
     /// Reads a community file, but none of the files that it names. `variant` overrides the one in `[operation]`.
     pub fn read(file: &Path, variant: Option<&str>) -> Result<Self, Error> {

@@ -3,7 +3,7 @@
 pub(super) mod csv;
 pub(super) mod frame;
 pub(super) mod html;
-mod invoice;
+pub(super) mod invoice;
 pub(super) mod layout;
 pub(super) mod text;
 pub(super) mod words;

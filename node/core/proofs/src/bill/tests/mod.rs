@@ -5,6 +5,7 @@ mod finality;
 mod invoice;
 mod links;
 mod market;
+mod ppa_invoice;
 mod tampering;
 mod versions;
 

@@ -3,7 +3,7 @@
 mod amounts;
 mod chart;
 mod status;
-mod times;
+pub(in crate::bill) mod times;
 
 use super::html::{HEAD, INVOICE_STYLE, elements, escape};
 use super::layout::{self, Block};

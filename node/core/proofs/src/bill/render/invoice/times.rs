@@ -5,7 +5,7 @@ use jiff::civil::{DateTime, Time};
 use crate::bill::render::words::day_range;
 
 /// The time between two of a bill's moments: as days if it is whole days, and otherwise with the time of day.
-pub(super) fn range(from: &str, to: &str) -> String {
+pub(in crate::bill) fn range(from: &str, to: &str) -> String {
     let (Ok(start), Ok(end)) = (from.parse::<DateTime>(), to.parse::<DateTime>()) else {
         return format!("{from} to {to}");
     };

@@ -1,0 +1,201 @@
+//! Writes an invoice as a page, and reads it back. Verifiers compare these bytes, so a change needs a new [`FORMAT`].
+
+use ledger::crypto::jws::{base64url, base64url_decode};
+
+use super::amounts::{Amounts, Item, Subject};
+use super::{FORMAT, Invoice, Malformed};
+use crate::bill::invoice::kwh;
+use crate::bill::render::html::{HEAD, INVOICE_STYLE, elements, escape};
+use crate::bill::render::layout::{Block, row, table};
+use crate::bill::render::words::short;
+
+const FORMAT_TAG: &str = "<meta name=\"format\" content=\"";
+const INVOICE_TAG: &str = "<meta name=\"invoice\" content=\"";
+
+const STYLE: &str = "<style>
+body { font-size: 10pt; }
+header { margin-bottom: 3em; }
+th, td { padding: .3em .5em; vertical-align: top; }
+</style>
+";
+
+/// Why a text isn't the page of the figures that it embeds.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PageError {
+    #[error("its format is {0:?}, and this build reads {FORMAT}")]
+    Format(String),
+    #[error("it was changed after it was made: it doesn't show exactly what its stated figures give")]
+    Changed,
+    #[error(transparent)]
+    Malformed(#[from] Malformed),
+}
+
+/// Whether the text claims to be such a page, in any version of the format.
+pub fn is_page(text: &str) -> bool {
+    text.starts_with('<')
+        && content(text, FORMAT_TAG).is_some_and(|format| format.starts_with("gridseal-ppa-invoice/"))
+}
+
+fn content<'a>(page: &'a str, tag: &str) -> Option<&'a str> {
+    let (_, rest) = page.split_once(tag)?;
+    let (content, _) = rest.split_once('"')?;
+    Some(content)
+}
+
+impl Invoice {
+    /// The invoice that a page embeds, if the page is exactly its rendering, apart from line endings.
+    pub fn of_page(page: &str) -> Result<Invoice, PageError> {
+        let format = content(page, FORMAT_TAG).ok_or(PageError::Changed)?;
+        if format != FORMAT {
+            return Err(PageError::Format(format.chars().take(40).collect()));
+        }
+
+        let json = content(page, INVOICE_TAG).and_then(base64url_decode);
+        let json = json.ok_or(PageError::Changed)?;
+        let invoice: Invoice = serde_json::from_slice(&json).map_err(|_| PageError::Changed)?;
+        if invoice.page()?.lines().ne(page.lines()) {
+            return Err(PageError::Changed);
+        }
+        Ok(invoice)
+    }
+
+    /// One printable page, without scripts or other files.
+    pub fn page(&self) -> Result<String, Malformed> {
+        let amounts = Amounts::of(self)?;
+        let title = escape(&format!("{} {}", amounts.kind(), self.number));
+        // Strings and integers can't fail to serialize.
+        let embedded = base64url(&serde_json::to_vec(self).unwrap_or_default());
+
+        Ok(format!(
+            "{HEAD}{INVOICE_STYLE}{STYLE}{FORMAT_TAG}{FORMAT}\">\n{INVOICE_TAG}{embedded}\">\n<title>{title}</title>\n\
+             <header>\n<div>\n{}</div>\n<div>\n{}</div>\n</header>\n<h1>{title}</h1>\n{}{}{}<footer>\n{}</footer>\n</html>\n",
+            paragraphs(&self.letterhead.issuer),
+            paragraphs(&self.letterhead.recipient),
+            paragraphs(&self.facts(&amounts)),
+            elements(&self.charges(&amounts)),
+            paragraphs(&self.notes(&amounts)),
+            paragraphs(&self.footer()),
+        ))
+    }
+
+    fn facts(&self, amounts: &Amounts<'_>) -> Vec<String> {
+        let supply = &self.supply;
+        let mut facts = vec![format!(
+            "Issued: {} · Seller: {} · Buyer: {} · Currency: {}",
+            amounts.date.strftime("%-d %B %Y"),
+            supply.seller,
+            supply.buyer,
+            self.letterhead.currency
+        )];
+
+        if let Some(part) = &supply.billed {
+            facts.push(format!("Period: {} ({})", supply.when(part), part.period.zone));
+        }
+        if let Some(part) = &supply.corrected {
+            facts.push(format!(
+                "Corrected period: {} ({}). It was billed before, so only its changes are charged.",
+                supply.when(part),
+                part.period.zone
+            ));
+        }
+        facts
+    }
+
+    fn charges(&self, amounts: &Amounts<'_>) -> [Block; 2] {
+        let mut rows = Vec::from_iter(amounts.items.iter().map(|item| self.item(item, amounts)));
+        let vat = format!("VAT of {} %", short(self.letterhead.vat_rate, 4, 0));
+        for (text, units) in [
+            ("Net total", amounts.net),
+            (&vat, amounts.vat),
+            ("Total", amounts.total),
+        ] {
+            rows.push(row([text, "", "", &amounts.money(units)]));
+        }
+
+        let sum = format!(
+            "{} {}",
+            amounts.money(amounts.total.abs()),
+            self.letterhead.currency
+        );
+        let result = match amounts.total {
+            0 => "There is nothing to pay.".to_owned(),
+            1.. => format!("You pay {sum}."),
+            _ => format!("You receive {sum}."),
+        };
+        [
+            table(&["Item", "kWh", "Net price", "Amount"], 1, rows),
+            Block::Strong(result),
+        ]
+    }
+
+    fn item(&self, item: &Item<'_>, amounts: &Amounts<'_>) -> Vec<String> {
+        let price =
+            |millionths: i64, unit: &str| format!("{} per {unit}", short(millionths, 6, amounts.decimals));
+        let amount = amounts.money(item.amount);
+
+        match item.subject {
+            Subject::Energy(_, line) => vec![
+                format!("Electricity under PPA {}", line.contract),
+                kwh(line.after.energy),
+                price(line.price, "kWh"),
+                amount,
+            ],
+            Subject::Correction(part, line) => vec![
+                format!(
+                    "Correction of PPA {} for {}: {} kWh before, {} kWh now",
+                    line.contract,
+                    self.supply.when(part),
+                    kwh(line.before.energy),
+                    kwh(line.after.energy)
+                ),
+                kwh(line.after.energy - line.before.energy),
+                price(line.price, "kWh"),
+                amount,
+            ],
+            Subject::Fee(month) => vec![
+                format!("Fee for {}", month.first_day().strftime("%B %Y")),
+                String::new(),
+                price(item.exact, "month"),
+                amount,
+            ],
+        }
+    }
+
+    fn notes(&self, amounts: &Amounts<'_>) -> Vec<String> {
+        let mut notes = self.letterhead.vat_notes.clone();
+        if amounts.total > 0 {
+            notes.extend_from_slice(&self.letterhead.payment);
+        }
+        if self
+            .supply
+            .billed
+            .as_ref()
+            .is_some_and(|part| part.lines.is_empty())
+        {
+            notes.push("No electricity was delivered in the period.".to_owned());
+        }
+        notes.push(
+            "Any electricity that we bought from you is left out, as are trades on a market.".to_owned(),
+        );
+        notes
+    }
+
+    fn footer(&self) -> Vec<String> {
+        let mut lines = vec![
+            "To check the energy and its price, make your own bill of the period with gridseal bill, and run:".to_owned(),
+            "gridseal verify YOUR-PROOF THIS-PAGE --genesis genesis.json".to_owned(),
+        ];
+        lines.extend(self.supply.parts().map(|part| {
+            format!(
+                "Epochs {} to {}, as of block {} in generation {}.",
+                part.period.first, part.period.last, part.block, part.generation
+            )
+        }));
+        lines.push(format!("Cluster {}. Format {FORMAT}.", self.supply.cluster));
+        lines
+    }
+}
+
+fn paragraphs(lines: &[String]) -> String {
+    elements(&Vec::from_iter(lines.iter().cloned().map(Block::Paragraph)))
+}

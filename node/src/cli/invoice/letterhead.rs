@@ -1,0 +1,211 @@
+//! The letterhead file: the issuer, its customers, the currency and the VAT rate.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use billing::currency;
+use serde::Deserialize;
+use study::{Share, toml_file};
+use unicode_normalization::UnicodeNormalization as _;
+
+use crate::cli::Failure;
+use crate::cli::support::local_nodes::at;
+use server::bill::ppa_invoice::Letterhead;
+
+pub(super) const EXAMPLE: &str = include_str!("example.toml");
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    currency: String,
+    vat: Share,
+    issuer: Issuer,
+    customer: BTreeMap<String, Customer>,
+}
+
+/// It has the keys of a community file's `issuer`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Issuer {
+    name: String,
+    address: Option<String>,
+    tax_id: Option<String>,
+    iban: Option<String>,
+    payment: Option<String>,
+    vat_note: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Customer {
+    name: String,
+    address: Option<String>,
+    tax_id: Option<String>,
+    monthly_fee: Option<toml::Value>,
+}
+
+/// Each customer's letterhead, by its asset.
+pub(super) fn read(path: &Path) -> Result<BTreeMap<String, Letterhead>, Failure> {
+    let text = toml_file::read(path).map_err(at(path))?;
+    parse(&text).map_err(at(path))
+}
+
+fn parse(text: &str) -> Result<BTreeMap<String, Letterhead>, Failure> {
+    let file: File = toml::from_str(text).map_err(|why| Failure::Usage(why.to_string()))?;
+    let Some(currency) = currency::code(&file.currency) else {
+        return Err(wrong("currency", "expected an ISO 4217 code, such as \"EUR\""));
+    };
+
+    let Issuer {
+        name,
+        address,
+        tax_id,
+        iban,
+        payment,
+        vat_note,
+    } = file.issuer;
+    let mut issuer = party("issuer", name, address, tax_id)?;
+    if let Some(iban) = iban {
+        study::operation::check_iban(&iban).map_err(|why| wrong("issuer.iban", &why.to_string()))?;
+        issuer.push(format!("IBAN: {iban}"));
+    }
+    let common = Letterhead {
+        issuer,
+        payment: lines(payment),
+        vat_notes: lines(vat_note),
+        currency: currency.to_owned(),
+        vat_rate: file.vat.0,
+        ..Letterhead::default()
+    };
+
+    let mut letterheads = BTreeMap::new();
+    for (asset, customer) in file.customer {
+        let key = format!("customer.{asset}");
+        let mut letterhead = common.clone();
+        letterhead.recipient = party(&key, customer.name, customer.address, customer.tax_id)?;
+        if let Some(value) = customer.monthly_fee {
+            let fee = value.as_str().and_then(|text| fee(text, currency));
+            letterhead.monthly_fee = fee.ok_or_else(|| wrong_fee(&key, currency))?;
+        }
+        if letterheads.insert(normalized(&asset), letterhead).is_some() {
+            return Err(wrong(&key, "this asset has two entries; keep one"));
+        }
+    }
+    Ok(letterheads)
+}
+
+/// An asset's id as a node spells it.
+pub(super) fn normalized(asset: &str) -> String {
+    asset.trim().nfc().collect()
+}
+
+fn party(
+    key: &str,
+    name: String,
+    address: Option<String>,
+    tax_id: Option<String>,
+) -> Result<Vec<String>, Failure> {
+    if name.trim().is_empty() {
+        return Err(wrong(&format!("{key}.name"), "expected a name"));
+    }
+
+    let mut party = vec![name];
+    party.extend(lines(address));
+    party.extend(tax_id.map(|id| format!("Tax id: {id}")));
+    Ok(party)
+}
+
+fn lines(text: Option<String>) -> Vec<String> {
+    text.unwrap_or_default().lines().map(str::to_owned).collect()
+}
+
+/// Reads an amount such as `10.00 EUR` as millionths. It may have only the currency's decimals, so that `1,000` isn't taken for 1.
+fn fee(text: &str, currency: &str) -> Option<i64> {
+    let text = text.trim().to_ascii_uppercase();
+    let number = text.strip_suffix(currency).unwrap_or(&text).trim_end();
+    let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
+
+    let has_only_digits = whole
+        .bytes()
+        .chain(fraction.bytes())
+        .all(|byte| byte.is_ascii_digit());
+    if !has_only_digits || whole.is_empty() || fraction.len() > currency::decimals(currency) as usize {
+        return None;
+    }
+    format!("{whole}{fraction:0<6}").parse().ok()
+}
+
+fn wrong_fee(customer: &str, currency: &str) -> Failure {
+    let why = format!(
+        "expected an amount in quotes, such as \"10 {currency}\", without a sign and with at most {} decimals",
+        currency::decimals(currency)
+    );
+    wrong(&format!("{customer}.monthly_fee"), &why)
+}
+
+fn wrong(key: &str, why: &str) -> Failure {
+    Failure::Usage(format!("{key}: {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fee_is_exact_or_refused() {
+        for text in ["10.5 EUR", "10,50eur", " 10.50 "] {
+            assert_eq!(fee(text, "EUR"), Some(10_500_000), "{text}");
+        }
+        for text in [
+            "",
+            "EUR",
+            "1,000",
+            "1.000,00",
+            "-1",
+            "+1",
+            "10 USD",
+            "10 ct",
+            "1e3",
+            "99999999999999",
+        ] {
+            assert_eq!(fee(text, "EUR"), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_named_by_its_key() {
+        let ann = &parse(EXAMPLE).expect("valid")["ann"];
+        assert_eq!((ann.vat_rate, ann.monthly_fee), (190_000, 10_000_000));
+
+        for (right, mistake, expected) in [
+            ("\"19 %\"", "19", "write \"19 %\""),
+            ("vat = \"19 %\"", "", "`vat`"),
+            ("\"EUR\"", "\"Euro\"", "currency:"),
+            ("DE89", "DE88", "issuer.iban:"),
+            ("Example Bakery", " ", "customer.ann.name:"),
+            ("\"10.00 EUR\"", "10.0", "customer.ann.monthly_fee:"),
+            ("monthly_fee", "fee", "`monthly_fee`"),
+        ] {
+            let error = parse(&EXAMPLE.replace(right, mistake))
+                .expect_err(mistake)
+                .to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn no_lost_character_is_a_panic_or_drops_the_fee() {
+        for place in 0..EXAMPLE.len() {
+            let mut text = EXAMPLE.to_owned();
+            // Without its line break, a comment swallows the next line.
+            if text.remove(place) == '\n' {
+                continue;
+            }
+            if let Ok(letterheads) = parse(&text)
+                && !text.contains("\"0.00 EUR")
+            {
+                assert!(letterheads.values().all(|one| one.monthly_fee > 0), "{text}");
+            }
+        }
+    }
+}
