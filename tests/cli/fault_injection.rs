@@ -88,8 +88,15 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     work(&place, 1, 4);
     broken(&["slow", "3"]);
     work(&place, 1, 5);
+    let others = Vec::from_iter((3..=nodes).map(|node| node.to_string()));
+    let others = Vec::from_iter(others.iter().map(String::as_str));
+    for (last, refusal) in [("1", "must keep running"), ("9", "there is no node 9")] {
+        let (code, _, error) = breaks(&place, &[&["stop"], &others[..], &[last]].concat());
+        assert!(code == 1 && error.contains(refusal), "{error}");
+        assert!(!status(&place, 3).is_null(), "a refused command stops no node");
+    }
+    broken(&[&["stop", "2"], &others[..]].concat());
     for node in 3..=usize::try_from(nodes).expect("a few nodes") {
-        broken(&["stop", &node.to_string()]);
         assert!(status(&place, node).is_null());
     }
     let (code, _, error) = breaks(&place, &["stop", "1"]);

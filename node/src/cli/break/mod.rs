@@ -40,7 +40,7 @@ pub(super) struct Break {
     /// The fault to inject, or mend or heal to clear faults.
     what: Option<Word>,
     /// A node's id, or `leader`. Without one, mend and heal apply to all nodes. With two, cut, deaf, mute, delay, mend and heal apply
-    /// only to the link between them. A partition takes any number.
+    /// only to the link between them. The others take any number.
     #[arg(value_name = "NODE", value_parser = target)]
     nodes: Vec<Target>,
     /// For delay: the milliseconds to add to each round trip; 50 by default.
@@ -104,7 +104,6 @@ impl Break {
         client::check_listening(&addresses).await?;
         let client = Client::new(addresses, PATIENCE);
         let mut faults = send(&client, &ApiRequest::get(PATH)).await?;
-        let before = faults.state.clone();
 
         // The nodes may know more of each other than this command's cluster file does.
         let survey = client.fetch(0, &request::cluster::Nodes::new()).await?;
@@ -115,15 +114,18 @@ impl Break {
 
         let injections = self.injections(&self.resolve(&client).await?, &ids, &faults)?;
         for injection in &injections {
+            let node = injection.node;
+            let was_wrong = faults.state.has(node, FaultKind::Wrong);
             faults = send(&client, &ApiRequest::new(PATH, &json!(injection))).await?;
-        }
-        for (position, &node) in ids.iter().enumerate() {
-            let restarts = before.has(node, FaultKind::Wrong) != faults.state.has(node, FaultKind::Wrong);
-            if restarts && !faults.is_down(node) {
-                await_restart(&all, position, node).await?;
-            }
-            if faults.is_down(node) && injections.iter().any(|injection| injection.node == node) {
+
+            // The next request needs a node that is neither stopping nor starting.
+            let Some(position) = ids.iter().position(|id| *id == node) else {
+                continue;
+            };
+            if faults.is_down(node) {
                 await_stop(all.address(position), node).await?;
+            } else if was_wrong != faults.state.has(node, FaultKind::Wrong) {
+                await_restart(&all, position, node).await?;
             }
         }
 
@@ -148,8 +150,8 @@ impl Break {
             (Some(_), 0) => {
                 "a fault needs a node: add its id, or `leader`, as in `gridseal break cut leader`"
             }
-            (Some(Word::Fault(_)), 3..) => {
-                "expected one node, or the two ends of a link; only `gridseal break partition` takes more"
+            (Some(Word::Fault(kind)), 3..) if applies_to_links(kind) => {
+                "expected one node, or the two ends of a link; to cut several nodes off, use `gridseal break partition`"
             }
             _ => return Ok(()),
         };
@@ -161,6 +163,10 @@ impl Break {
         let (harm, places) = match (self.what, nodes) {
             (None, _) => return Ok(Vec::new()),
             (Some(Word::Partition), _) => (FaultKind::Cut, partition(nodes, all)?),
+            (Some(Word::Fault(kind)), [_, _, ..]) if !applies_to_links(kind) => {
+                check_several(kind, nodes, all, faults)?;
+                (kind, nodes.iter().map(|node| (*node, None)).collect())
+            }
             (Some(Word::Fault(kind)), [node, rest @ ..]) => (kind, vec![(*node, rest.first().copied())]),
             (Some(Word::Fault(kind)), []) => {
                 let mut faulty = faulty_nodes(&faults.state);
@@ -209,14 +215,41 @@ fn is_remedy(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::Mend | FaultKind::Heal)
 }
 
-/// The cuts that separate a group from all other nodes: a node, and the other end if only one link is meant.
-fn partition(group: &[u64], all: &[u64]) -> Result<Vec<(u64, Option<u64>)>, Failure> {
-    if let Some(node) = group.iter().find(|node| !all.contains(node)) {
-        return Err(Failure::Refused(format!(
+fn applies_to_links(kind: FaultKind) -> bool {
+    is_remedy(kind)
+        || matches!(
+            kind,
+            FaultKind::Cut | FaultKind::Deaf | FaultKind::Mute | FaultKind::Delay
+        )
+}
+
+fn check_known(nodes: &[u64], all: &[u64]) -> Result<(), Failure> {
+    match nodes.iter().find(|node| !all.contains(node)) {
+        Some(node) => Err(Failure::Refused(format!(
             "there is no node {node}, only {}",
             named(all)
-        )));
+        ))),
+        None => Ok(()),
     }
+}
+
+/// Each node gets a request of its own, so whatever would refuse a later one must be found before the first is sent.
+fn check_several(kind: FaultKind, nodes: &[u64], all: &[u64], faults: &Faults) -> Result<(), Failure> {
+    check_known(nodes, all)?;
+
+    let leaves_none = all
+        .iter()
+        .all(|node| nodes.contains(node) || faults.is_down(*node));
+    if leaves_none && matches!(kind, FaultKind::Stop | FaultKind::Kill) {
+        let message = "one node must keep running, to take the next command; name fewer nodes";
+        return Err(Failure::Refused(message.to_owned()));
+    }
+    Ok(())
+}
+
+/// The cuts that separate a group from all other nodes: a node, and the other end if only one link is meant.
+fn partition(group: &[u64], all: &[u64]) -> Result<Vec<(u64, Option<u64>)>, Failure> {
+    check_known(group, all)?;
 
     let (group, others): (Vec<u64>, Vec<u64>) = all.iter().partition(|node| group.contains(node));
     match (&group[..], &others[..]) {
