@@ -15,8 +15,9 @@ const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios
 const COMMUNITIES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/communities.rs"));
 
 /// The examples that the list begins with.
-const MOST_USEFUL: [&str; 11] = [
+const MOST_USEFUL: [&str; 12] = [
     "ppa-partition",
+    "lesson",
     "long-lines",
     "isolated-leader",
     "minority-partition",

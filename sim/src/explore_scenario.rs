@@ -156,6 +156,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
     let source = Source::open(file)?;
     let case = load(&source.file, args.nodes, parameters)?;
     // The child processes' own announcements are not shown.
+    case.print_source_notes();
     case.programs.iter().for_each(crate::program::announce);
     let (executable, path) = (std::env::current_exe()?, std::path::absolute(&source.file)?);
     let options = |seed: u64| {

@@ -58,7 +58,7 @@ fn an_implied_timing_and_a_fault_in_the_founding_are_noted() {
         &[
             "The timing is \"wan\", because",
             "A fault hit the founding",
-            "wait of the run's own clients",
+            "not measured; `test_writes = true`",
         ],
     );
 }

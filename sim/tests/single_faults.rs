@@ -40,6 +40,7 @@ fn fields(name: &str) -> Vec<String> {
             only("node = 2")
         }
         "partition" => only("nodes = ['leader']"),
+        "wrong" => only("node = 1"),
         "join" => only("node = 4"),
         "crash" | "power-cut" => on_leader("loses", &["nothing", "everything"]),
         "slow-disk" => on_leader("by", &["1ms", "10s"]),

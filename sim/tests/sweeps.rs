@@ -25,14 +25,16 @@ fn check_long_lines(round_trip_ms: u64, seed: u64) {
     let mut expected_ms = Vec::new();
     for line in folder.read("history").lines() {
         let write: Value = serde_json::from_str(line).expect(line);
-        let sent_ms = number(&write["sent_ms"]);
-        let ended_ms = number(&write["ended_ms"]);
-        if write["client"].as_str().expect(line).starts_with("site") && sent_ms < 13_000 {
-            assert!(
-                ended_ms >= 13_000 || ended_ms - sent_ms >= round_trip_ms,
-                "{write}"
-            );
-            expected_ms.push(ended_ms - sent_ms);
+        if write["action"] != "balancing.addSettlements" {
+            continue;
+        }
+
+        // Each site has one meter.
+        let epoch = number(&write["request"][0]["epoch"]);
+        let waited_ms = number(&write["ended_ms"]) - (3_000 + 1_000 * epoch);
+        assert!(waited_ms >= round_trip_ms, "{write}");
+        if epoch > 1 {
+            expected_ms.push(waited_ms);
         }
     }
     expected_ms.sort_unstable();
@@ -63,14 +65,29 @@ fn the_latencies_keep_their_bounds_over_lines_of_up_to_200_ms() {
     }
 }
 
-const CRASH: &str = "duration = '2s'\ntest_writes = true\nexpect = ['bill of ann is 9']
+#[test]
+fn a_held_up_value_counts_from_when_it_was_due() {
+    let trade = SMALL_TRADE.replace("[-900]", "[-900, -900, -900, -900]");
+    let keys = "duration = '5s'\nfault = [{ at = '1900ms', do = 'kill', node = 1 }]";
+    let result = Folder::with(&[("s.toml", &format!("{trade}{keys}"))]).json("scenario s.toml --nodes 1", 0);
+
+    // The node returns at 5 s, and then confirms the two values of each of the epochs 2, 3 and 4.
+    let samples = result["latency"]["write"]["samples_ms"]
+        .as_array()
+        .expect("a list");
+    let seconds = Vec::from_iter(samples.iter().map(|ms| number(ms) / 1_000));
+    assert_eq!(seconds, [1, 1, 2, 2, 3, 3], "{samples:?}");
+}
+
+const CRASH: &str = "duration = '3s'\ntest_writes = true\nexpect = ['bill of ann is 9']
     parameters = { crash = '1s', timeout = 350 }
     timing = { election_max_ms = '{timeout}' }
-    fault = [{ at = '{crash}', do = 'kill', node = 1, for = '300ms' }]";
+    fault = [{ at = '{crash}', do = 'kill', node = 1, for = '900ms' }]";
 
 #[test]
 fn a_point_with_one_seed_equals_its_scenario_and_unmet_expectations_are_counted() {
-    let folder = Folder::with(&[("s.toml", &format!("{SMALL_TRADE}{CRASH}"))]);
+    let trade = SMALL_TRADE.replace("[-900]", "[-900, -900]");
+    let folder = Folder::with(&[("s.toml", &format!("{trade}{CRASH}"))]);
     let options = "s.toml --nodes 1 --parameter timeout=400 --parameter crash=";
     for jobs in [1, 2] {
         let text = folder.run(&format!("sweep {options}1450ms,1s --jobs {jobs} --out {jobs}"), 0);
@@ -98,7 +115,7 @@ fn a_point_with_one_seed_equals_its_scenario_and_unmet_expectations_are_counted(
         assert_eq!(point[column].parse(), Ok(number(expected) as f64), "{column}");
     }
 
-    // The seal at 1.5 s is retried until the node is back.
+    // The values that are due at 2 s wait until the node is back.
     assert!(number(&single["latency"]["write"]["p95_ms"]) >= 250);
 }
 

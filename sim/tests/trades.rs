@@ -164,3 +164,37 @@ fn a_file_takes_precedence_over_an_example_and_an_unknown_name_points_to_the_lis
         &["Start with these:\n  ppa-partition "],
     );
 }
+
+#[test]
+fn the_lesson_serves_its_buyers_in_merit_order_and_shows_the_statements() {
+    assert_contains(
+        &Folder::with(&[]).run("scenario lesson", 0),
+        &[
+            "  production1 → seller1     500 Wh  metered
+  seller1     → buyer1      200 Wh  contract
+  bigbalancer → seller1     200 Wh  counter
+  seller1     → buyer2      200 Wh  contract
+  bigbalancer → seller1     200 Wh  counter
+  seller1     → buyer3      100 Wh  contract
+  bigbalancer → seller1     100 Wh  counter
+  seller1     → bigbalancer 500 Wh  residual\n\n",
+            "4 of 4 expectations met",
+        ],
+    );
+}
+
+#[test]
+fn a_wrong_node_is_honest_until_its_time_and_the_report_explains_the_rest() {
+    let scenario = "title = 't'\nnodes = 3\nduration = '3s'
+        meter = [{ name = 'pv', node = 1, wh = 900 }, { name = 'ann', node = 1, wh = 500 }]
+        ppa = [{ id = 'sun', seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }]
+        fault = [{ at = '2100ms', do = 'wrong', node = 2 }]";
+
+    assert_contains(
+        &Folder::with(&[("s.toml", scenario)]).run("scenario s.toml", 0),
+        &[
+            "n2 raised an alarm at 2.",
+            "0 Wh to ann for 0.00, because pv never feeds in",
+        ],
+    );
+}

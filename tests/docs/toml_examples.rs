@@ -63,8 +63,9 @@ fn every_toml_block_is_accepted() {
                 continue;
             }
             // The simulator reads these when the page's examples are run.
-            let command = format!("\ngridseal-sim scenario {}\n", block.note);
-            if super::SIMULATOR_PAGES.contains(&page.name.as_str()) && page.text.contains(&command) {
+            let command = format!("\ngridseal-sim scenario {}", block.note);
+            let is_run = !block.note.is_empty() && page.text.contains(&command);
+            if super::SIMULATOR_PAGES.contains(&page.name.as_str()) && is_run {
                 continue;
             }
             if let Err(error) = read(block.body, folder.path()) {

@@ -67,9 +67,14 @@ impl<'a> Assessment<'a> {
             .corrupt
             .keys()
             .filter(|node| !report.timeline.has_misbehaved(**node));
+        let wrong = case.wrong_from_ms();
         missed.extend(idle.map(|node| Missed {
-            at_ms: 0,
-            fault: "corrupt",
+            at_ms: wrong.get(node).copied().unwrap_or(0),
+            fault: if wrong.contains_key(node) {
+                "wrong"
+            } else {
+                "corrupt"
+            },
             nodes: vec![*node],
             why: "the dishonest node never had anything to falsify or withhold",
         }));
@@ -91,7 +96,10 @@ impl<'a> Assessment<'a> {
             trade: run.trade.as_ref(),
             lacks_bills: case.lacks_bills(report),
             drawn_settings: &run.drawn_settings,
-            availability: run.availability(),
+            availability: Availability {
+                is_of_trade: case.trade.is_some(),
+                ..run.availability()
+            },
             latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
             ok,

@@ -28,10 +28,11 @@ pub(crate) mod verdict;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 pub use self::expect::Expect;
 pub use self::read::CaseError;
-pub(crate) use self::read::{Corrupt, read_corrupt};
+pub(crate) use self::read::{Corrupt, add_wrong_nodes, read_corrupt};
 pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
@@ -286,6 +287,29 @@ impl RunSpec {
             return self.clients + self.nodes;
         }
         self.clients
+    }
+
+    /// The nodes with the fault `wrong`, and its time. They are also in `corrupt`.
+    pub(crate) fn wrong_from_ms(&self) -> BTreeMap<u64, u64> {
+        let wrong = self.steps.iter().filter_map(|(at_ms, fault)| match fault {
+            Fault::Wrong(node) => Some((*node, *at_ms)),
+            _ => None,
+        });
+        wrong.collect()
+    }
+
+    /// The files that the programs and the meters read, which no output may replace.
+    pub(crate) fn input_files(&self) -> Vec<PathBuf> {
+        let of_programs = self.programs.iter().flat_map(ProgramSpec::input_files);
+        let of_meters = self.trade.iter().flat_map(|trade| trade.sources.files.clone());
+        of_programs.chain(of_meters).collect()
+    }
+
+    /// Prints how the meter files were read, for the commands whose report has no notes of single runs.
+    pub(crate) fn print_source_notes(&self) {
+        for note in self.trade.iter().flat_map(|trade| &trade.sources.notes) {
+            server::errln!("{note}");
+        }
     }
 
     /// Whether a node may forge the log, in which case the run has no final checks.

@@ -12,7 +12,8 @@ const FORGED_LOG: &str =
 
 impl RunSpec {
     pub(crate) fn notes(&self, report: &Report) -> Vec<String> {
-        let mut notes = self.timing_notes();
+        let of_meters = self.trade.iter().flat_map(|trade| trade.sources.notes.clone());
+        let mut notes = Vec::from_iter(of_meters.chain(self.timing_notes()));
         if has_disturbed_founding(report) {
             notes.push(FOUNDING.to_owned());
         }

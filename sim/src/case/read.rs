@@ -14,11 +14,15 @@ use super::expect::{Claim, CommunityExpectation};
 use super::settings::NodeSettings;
 use super::timing::OwnTiming;
 use super::{Expect, RunSpec, parameters};
+use crate::faults::Fault;
 use crate::faults::duration::{DurationText, duration, read_duration};
-use crate::faults::syntax::{self, Step};
+use crate::faults::syntax::{self, Step, TimedFault};
 use crate::program::ProgramTable;
 use crate::trade::Trade;
-use crate::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, MeterEntry, Mistake, PpaEntry};
+use crate::trade::day::{self, Day};
+use crate::trade::meter_list::MeterEntry;
+use crate::trade::mistake::Mistake;
+use crate::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, PpaEntry, read_start};
 use crate::workload::Mix;
 
 /// An error in a case file.
@@ -90,6 +94,9 @@ struct Raw {
     changes: Vec<Spanned<ChangeEntry>>,
     trade_from: Option<Spanned<DurationText>>,
     test_writes: Option<Spanned<bool>>,
+    /// A TOML date, or a string.
+    day: Option<Spanned<toml::Value>>,
+    time_zone: Option<Spanned<String>>,
     /// [`parameters::parse`] has already applied them.
     #[serde(default, rename = "parameters")]
     _parameters: IgnoredAny,
@@ -145,12 +152,34 @@ impl Raw {
         Ok(Some(*given.get_ref()))
     }
 
-    fn read_trade(&self, nodes: u64, duration_ms: u64) -> Result<Option<Trade>, Mistake> {
+    fn read_day(&self) -> Result<Option<Day>, Mistake> {
+        if let Some(day) = &self.day
+            && self.meters.is_empty()
+        {
+            return Err(Mistake::at(
+                day,
+                "`day` needs a trade; add the lists `meter` and `ppa`, or remove it",
+            ));
+        }
+
+        let start_ms = read_start(self.trade_from.as_ref())?;
+        Day::read(self.day.as_ref(), self.time_zone.as_ref(), start_ms)
+    }
+
+    fn read_trade(
+        &self,
+        file: &Path,
+        day: Option<&Day>,
+        nodes: u64,
+        duration_ms: u64,
+    ) -> Result<Option<Trade>, Mistake> {
         let lists = Lists {
             meters: &self.meters,
             ppas: &self.ppas,
             changes: &self.changes,
             start: self.trade_from.as_ref(),
+            day,
+            folder: file.parent().unwrap_or(Path::new("")),
             nodes,
             duration_ms,
         };
@@ -203,6 +232,29 @@ pub(crate) fn read_corrupt(
         }
     }
     Ok(corrupt)
+}
+
+/// Adds the nodes that have the fault `wrong` to the dishonest ones.
+pub(crate) fn add_wrong_nodes(
+    corrupt: &mut BTreeMap<u64, ByzantineConfig>,
+    faults: &[TimedFault],
+    nodes: u64,
+) -> Result<(), String> {
+    // As with `gridseal break wrong`, the restarted node also miscalculates the log that it replays.
+    let how = ByzantineConfig {
+        from: 0,
+        what: Misbehaviour::Seals,
+    };
+    for timed in faults {
+        if let Fault::Wrong(node) = timed.fault
+            && (node > nodes || corrupt.insert(node, how).is_some())
+        {
+            return Err(format!(
+                "`wrong` names node {node}; expected one from 1 to {nodes} that isn't `wrong` or in `corrupt` already"
+            ));
+        }
+    }
+    Ok(())
 }
 
 impl RunSpec {
@@ -299,8 +351,9 @@ fn parse(
         OwnTiming::read(network, timing).map_err(|what| error_at(given.span().start, what))
     });
     let timing = timing.transpose()?;
+    let day = raw.read_day().map_err(of_mistake)?;
     let duration_ms = match &raw.duration {
-        None => defaults.duration_ms,
+        None => day.as_ref().map_or(defaults.duration_ms, Day::needed_ms),
         Some(duration) => read_duration(&duration.get_ref().0)
             .ok()
             .filter(|ms| (1_000..=86_400_000).contains(ms))
@@ -323,7 +376,7 @@ fn parse(
         };
         mix.probes_from_ms = Some(from_ms.ok_or_else(|| error_at(from.span().start, what()))?);
     }
-    let corrupt =
+    let mut corrupt =
         read_corrupt(&raw.corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
     let is_no_forger =
         |entry: &&Spanned<Corrupt>| !entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
@@ -363,7 +416,16 @@ fn parse(
     let mut timed = Vec::new();
     for step in &raw.faults {
         let error_here = |what| error_at(step.span().start, what);
-        for fault in step.get_ref().read(nodes, &joiners).map_err(error_here)? {
+        let in_virtual_time = day::to_virtual_step(day.as_ref(), step.get_ref()).map_err(error_here)?;
+        let faults = in_virtual_time.read(nodes, &joiners).map_err(error_here)?;
+        if parties && faults.iter().any(|timed| matches!(timed.fault, Fault::Wrong(_))) {
+            return Err(error_here(
+                "`wrong` needs a development cluster; remove `parties`".to_owned(),
+            ));
+        }
+        add_wrong_nodes(&mut corrupt, &faults, nodes).map_err(error_here)?;
+
+        for fault in faults {
             for (ends, at_ms) in [("begins", Some(fault.at_ms)), ("ends", fault.until_ms)] {
                 if let Some(at_ms) = at_ms.filter(|at_ms| *at_ms > duration_ms) {
                     let what = format!(
@@ -379,7 +441,9 @@ fn parse(
         }
     }
     let steps = syntax::steps(&timed);
-    let mut trade = raw.read_trade(nodes, duration_ms).map_err(of_mistake)?;
+    let mut trade = raw
+        .read_trade(Path::new(file), day.as_ref(), nodes, duration_ms)
+        .map_err(of_mistake)?;
     let mut expect = Vec::new();
     for sentence in &raw.expect {
         let error_here = |what| error_at(sentence.span().start, what);

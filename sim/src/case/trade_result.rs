@@ -14,6 +14,7 @@ use crate::faults::timeline::{self, EventKind};
 use crate::trade::Trade;
 use crate::trade::bills::{Bills, Delivered};
 use crate::trade::corrections::Correction;
+use crate::trade::journal::Journal;
 
 /// The counter of the bills that the nodes returned at the end.
 const BILLS_READ: &str = "final bills read";
@@ -45,6 +46,9 @@ pub(crate) struct PpaResult {
     pub(crate) buyer: String,
     #[serde(flatten)]
     pub(crate) delivered: Delivered,
+    /// If it delivered nothing: a clause that follows "because".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) why_nothing: Option<String>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -55,6 +59,9 @@ pub(crate) struct TradeResult {
     pub(crate) bills: BTreeMap<String, i64>,
     /// `None` if the run ended before the journals were read.
     pub(crate) corrections: Option<Vec<Correction>>,
+    /// Only a trade with upstreams has one, because its energy takes ways that the PPAs don't show.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) journal: Option<Journal>,
 }
 
 impl TradeResult {
@@ -93,12 +100,17 @@ impl TradeResult {
             }
         }
 
-        let ppas = trade.ppas.iter().map(|ppa| PpaResult {
-            id: ppa.id.clone(),
-            seller: ppa.seller.clone(),
-            buyer: ppa.buyer.clone(),
-            delivered: ppa.billed(bills),
+        let ppas = trade.ppas.iter().enumerate().map(|(position, ppa)| {
+            let delivered = ppa.billed(bills);
+            PpaResult {
+                id: ppa.id.clone(),
+                seller: ppa.seller.clone(),
+                buyer: ppa.buyer.clone(),
+                delivered,
+                why_nothing: (delivered.wh == 0).then(|| trade.why_nothing(position)),
+            }
         });
+        let shown = history.shown.values().next();
         Some(TradeResult {
             ppas: ppas.collect(),
             bills: bills
@@ -106,6 +118,7 @@ impl TradeResult {
                 .map(|(meter, bill)| (meter.clone(), bill.due))
                 .collect(),
             corrections: corrections(trade, history),
+            journal: shown.and_then(|shown| trade.sample_journal(&shown.journals)),
         })
     }
 }

@@ -164,3 +164,242 @@ fn a_mutated_file_is_refused_or_written_back_unchanged() {
     }
     assert!(accepted > 20, "{accepted}");
 }
+
+const LESSON: &str = include_str!("../../scenarios/lesson.toml");
+
+#[test]
+fn upstreams_and_wrong_nodes_are_checked_and_written_back() {
+    let with_wrong = LESSON.replace("fault = [", "fault = [{ at = '2s', do = 'wrong', node = 3 },");
+    let case = RunSpec::parse("s.toml", &with_wrong).unwrap();
+    assert_eq!(Vec::from_iter(case.corrupt.keys()), [&3]);
+    assert_eq!(RunSpec::parse("s.toml", &case.to_toml()), Ok(case));
+
+    for (right, wrong, suggestion) in [
+        (
+            "upstream = \"bigbalancer",
+            "upstream = \"bigbalancr",
+            "did you mean",
+        ),
+        (
+            "upstream = \"bigbalancer",
+            "upstream = \"production1",
+            "its own upstream",
+        ),
+        (
+            "upstream = \"bigbalancer",
+            "upstream = \"seller1",
+            "its own upstream",
+        ),
+        (", wh = -500", "", "`wh` is missing"),
+        (", node = 2", "", "`node` is missing"),
+        (", node = 2, wh = -500", "", "no meter has values"),
+        ("-500", "'-500Wh'", "without quotes"),
+        ("-500", "'hydro.csv'", "add `day = "),
+        ("-500", "-500, series = 'a'", "describe a meter file"),
+        ("\"2800ms\"", "'12:00'", "add `day = "),
+        ("nodes = 3", "day = 2025-07-01", "needs a `time_zone`"),
+        (
+            "nodes = 3",
+            "day = 2025-07-01\ntime_zone = 'Vienna'",
+            "unknown time zone",
+        ),
+        (
+            "nodes = 3",
+            "day = 2025-07-01\ntime_zone = 'UTC'",
+            "`duration = \"97s\"`",
+        ),
+        ("'wrong', node = 3", "'wrong', node = 'leader'", "needs a node id"),
+        ("'wrong', node = 3", "'wrong', nodes = [3, 3]", "already"),
+    ] {
+        let error = RunSpec::parse("s.toml", &with_wrong.replacen(right, wrong, 1)).expect_err(wrong);
+        assert!(error.what.contains(suggestion), "{wrong}: {error}");
+    }
+}
+
+#[test]
+fn a_ppa_without_deliveries_gets_the_reason_that_applies() {
+    for (seller, buyer, terms, reason) in [
+        ("[5, 0]", "[5, 5]", "energy = '1Wh'", "pv never feeds in"),
+        (
+            "[-5, 0]",
+            "[0, -5]",
+            "energy = '1Wh'",
+            "ann never draws energy, which",
+        ),
+        ("[-5, 0]", "[0, 5]", "energy = '1Wh'", "while pv offers some"),
+        ("[-5, 0]", "[5, 5]", "energy = '0Wh'", "is 0 in every epoch"),
+        (
+            "[-5, 0]",
+            "[0, 0]",
+            "energy = '1Wh', delivery = 'as_available'",
+            "other PPAs",
+        ),
+    ] {
+        let text = format!(
+            "title = 't'
+            meter = [{{ name = 'pv' }}, {{ name = 'panel', upstream = 'pv', node = 1, wh = {seller} }}, {{ name = 'ann', node = 1, wh = {buyer} }}]
+            ppa = [{{ id = 'sun', seller = 'pv', buyer = 'ann', price = '1ct', {terms} }}]"
+        );
+        let why = RunSpec::parse("s.toml", &text)
+            .unwrap()
+            .trade
+            .unwrap()
+            .why_nothing(0);
+        assert!(why.contains(reason), "{text}: {why}");
+    }
+}
+
+/// Reads a scenario of a day in Vienna whose meter has the file `m.csv` and these further fields.
+fn with_file(day: &str, file: &str, fields: &str, keys: &str) -> Result<RunSpec, String> {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = format!(
+        "title = 't'\nday = {day}\ntime_zone = 'Europe/Vienna'\n{keys}
+        meter = [{{ name = 'm', node = 1, wh = 'm.csv', {fields} }}, {{ name = 'ann' }}]
+        ppa = [{{ id = 'p', seller = 'm', buyer = 'ann', energy = '1kWh', price = '1ct' }}]"
+    );
+    for (name, text) in [
+        ("s.toml", &*scenario),
+        ("m.csv", file),
+        ("unit.toml", "unit = 'Wh'"),
+    ] {
+        std::fs::write(folder.path().join(name), text).unwrap();
+    }
+    RunSpec::load(&folder.path().join("s.toml")).map_err(|error| error.what)
+}
+
+fn values(case: RunSpec) -> Vec<i64> {
+    case.trade.unwrap().meters.remove(0).values.unwrap().wh
+}
+
+/// A file with a row for each of these hours of 1 July 2025, in which `{}` stands for a varying number that is divisible by four.
+fn hourly(headings: &str, rows: &[&str], hours: impl Iterator<Item = u64>) -> String {
+    let mut text = format!("start,{headings}\n");
+    for hour in hours {
+        for row in rows {
+            let cells = row.replace("{}", &(400 + hour * 7 % 10 * 40).to_string());
+            text += &format!("2025-07-01 {hour:02}:00,{cells}\n");
+        }
+    }
+    text
+}
+
+#[test]
+fn only_a_plants_night_may_be_missing() {
+    let read = |heading, hours: Vec<u64>| {
+        with_file("2025-07-01", &hourly(heading, &["{}"], hours.into_iter()), "", "")
+    };
+
+    let plant = read("production (Wh)", (6..20).collect()).unwrap();
+    assert!(
+        plant
+            .trade
+            .as_ref()
+            .unwrap()
+            .sources
+            .notes
+            .concat()
+            .contains("40 quarter-hours missing")
+    );
+    let wh = values(plant);
+    assert_eq!(
+        (wh.len(), &wh[23..25], &wh[79..81]),
+        (96, &[0, -120][..], &[-130, 0][..])
+    );
+
+    for (heading, hours, time) in [
+        ("consumption (Wh)", Vec::from_iter(6..20), "1 July 00:00–06:00"),
+        (
+            "production (Wh)",
+            (6..9).chain(10..20).collect(),
+            "4 quarter-hours missing, 1 July 09:00–10:00",
+        ),
+        ("production (Wh)", (0..20).collect(), "1 July 20:00"),
+        ("production (Wh)", (4..11).collect(), "1 July 11:00"),
+        ("production (Wh)", (10..14).collect(), "1 July 00:00–10:00"),
+    ] {
+        let error = read(heading, hours).unwrap_err();
+        assert!(error.contains(time), "{error}");
+    }
+
+    let other_day = with_file("2025-07-02", &hourly("production (Wh)", &["{}"], 6..20), "", "");
+    assert!(other_day.unwrap_err().contains("96 quarter-hours missing"));
+}
+
+#[test]
+fn a_meter_chooses_its_series_and_answers_the_readers_questions() {
+    let meters = hourly("meter,consumption (Wh)", &["A,{}", "B,1{}"], 0..24);
+    let columns = hourly("import (Wh),export (Wh)", &["{},40"], 0..24);
+    let no_unit = hourly("consumption", &["{}"], 0..24);
+
+    for (file, fields, first_wh) in [
+        (&meters, "series = 'B'", 350),
+        (&columns, "", 90),
+        (&columns, "series = 'export'", -10),
+        (&no_unit, "layout = { unit = 'kWh' }", 100_000),
+        (&no_unit, "layout = 'unit.toml'", 100),
+    ] {
+        assert_eq!(
+            values(with_file("2025-07-01", file, fields, "").unwrap())[0],
+            first_wh,
+            "{fields}"
+        );
+    }
+    for (file, fields, advice) in [
+        (&meters, "", "`series`: \"A\", \"B\""),
+        (&meters, "series = 'C'", "no series \"C\""),
+        (&no_unit, "", "`layout`"),
+        (&no_unit, "layout = 'none.toml'", "can't read"),
+        (
+            &no_unit,
+            "layout = { unit = 'MWh' }, series = 5",
+            "expected a string",
+        ),
+        (&columns.replace("05:00,", "05:00,x"), "", "line 7"),
+    ] {
+        let error = with_file("2025-07-01", file, fields, "").unwrap_err();
+        assert!(error.contains(advice), "{fields}: {error}");
+    }
+}
+
+#[test]
+fn times_of_day_follow_the_clock_when_it_changes_and_a_saved_case_needs_no_file() {
+    let keys = "fault = [{ at = '12:00', do = 'kill', node = 2, for = '90m' }, { at = '13:00 to 14:15', do = 'cut', node = 3 }]
+        change = [{ at = '11:00', node = 1, from_epoch = '12:00', ppa = 'p', end = true }]";
+
+    for (day, midnight, epochs) in [
+        ("2025-03-30", "2025-03-29T23:00Z", 92),
+        ("2025-07-01", "2025-06-30T22:00Z", 96),
+        ("2025-10-26", "2025-10-25T22:00Z", 100),
+    ] {
+        let midnight: jiff::Timestamp = midnight.parse().unwrap();
+        let wh = |quarter: i64| 10 + quarter * 7 % 10;
+        let row = |quarter| {
+            format!(
+                "{},{}\n",
+                midnight + jiff::SignedDuration::from_mins(15 * quarter),
+                wh(quarter)
+            )
+        };
+        let file = format!(
+            "start,consumption (Wh)\n{}",
+            String::from_iter((-1..110).map(row))
+        );
+        let mut case = with_file(day, &file, "", keys).unwrap();
+
+        let noon_ms = (epochs - 48) * 1_000;
+        let times = Vec::from_iter(case.steps.iter().map(|(at_ms, _)| at_ms - noon_ms));
+        assert_eq!(
+            (times, case.duration_ms),
+            (vec![0, 4_000, 6_000, 9_000], (epochs + 1) * 1_000)
+        );
+        let trade = case.trade.as_mut().unwrap();
+        assert_eq!(
+            (trade.changes[0].at_ms, trade.changes[0].from_epoch),
+            (noon_ms - 4_000, epochs - 47)
+        );
+
+        assert_eq!(std::mem::take(&mut trade.sources).files.len(), 1);
+        assert_eq!(RunSpec::parse("saved.toml", &case.to_toml()).as_ref(), Ok(&case));
+        assert_eq!(values(case), Vec::from_iter((0..epochs.cast_signed()).map(wh)));
+    }
+}

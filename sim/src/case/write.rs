@@ -59,15 +59,18 @@ impl RunSpec {
                 line(format_args!("{name} = true"));
             }
         }
-        let corrupt = self.corrupt.iter().map(|(node, ByzantineConfig { from, what })| {
+        // The fault `wrong` implies its node's entry.
+        let wrong = self.wrong_from_ms();
+        let listed = self.corrupt.iter().filter(|(node, _)| !wrong.contains_key(node));
+        let corrupt = listed.map(|(node, ByzantineConfig { from, what })| {
             let what = match what {
                 Misbehaviour::Books => String::new(),
                 other => format!(", what = {}", serde_json::json!(other)),
             };
             format!("{{ node = {node}, from_entry = {from}{what} }}")
         });
-        if !self.corrupt.is_empty() {
-            let corrupt: Vec<String> = corrupt.collect();
+        let corrupt: Vec<String> = corrupt.collect();
+        if !corrupt.is_empty() {
             line(format_args!("corrupt = [{}]", corrupt.join(", ")));
         }
         if !self.mute.is_empty() {

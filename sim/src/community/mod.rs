@@ -7,7 +7,6 @@
 //! `compression` finds the runs that compressed time distorts.
 
 mod clients;
-mod clock;
 mod cluster;
 mod command;
 mod compression;
@@ -36,6 +35,7 @@ pub(crate) use self::read::load_with;
 pub use self::read::{Overrides, is_scenario, load};
 pub(crate) use self::settings::Settings;
 use crate::case::RunSpec;
+use crate::faults::clock;
 
 /// A scenario file with a `[community]` table.
 #[derive(Clone)]

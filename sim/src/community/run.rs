@@ -323,6 +323,11 @@ fn simulate(
     let (mut run, at_ms) = (RunReport::from(Report::new(case.seed, &world)), world.now_ms());
     run.add_programs(programs.finish(at_ms));
     run.deliveries = std::mem::take(&mut observer.deliveries);
+    for ppa in &mut run.deliveries.ppas {
+        for id in [&mut ppa.id, &mut ppa.seller, &mut ppa.buyer] {
+            *id = scenario.replay.name_of(id);
+        }
+    }
     let report = &mut run.report;
     let history = shared.cluster.history.lock();
     let (violations, mut evidence);

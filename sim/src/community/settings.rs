@@ -7,6 +7,7 @@ use jiff::civil::Date;
 
 use super::market::read_gate;
 use crate::case::parameters::read_parameter;
+use crate::faults::clock::read_day;
 use crate::faults::duration::read_duration;
 
 /// More settings that replace those in the file. A new field in the public `Overrides` would break struct literals.
@@ -42,12 +43,6 @@ impl Settings {
             ..Settings::default()
         }
     }
-}
-
-/// Reads a date without a time.
-pub(super) fn read_day(text: &str) -> Result<Date, String> {
-    (text.parse().ok().filter(|_| text.len() == 10))
-        .ok_or_else(|| format!("invalid day `{text}`; expected a date such as 2016-06-09"))
 }
 
 /// Reads a fault's length as a number of minutes.

@@ -139,9 +139,7 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let topologies = args.topologies(template.case().nodes)?;
 
     let mut inputs = Vec::from_iter(args.file.iter().chain(&args.cluster).cloned());
-    for program in &template.case().programs {
-        inputs.extend(program.input_files());
-    }
+    inputs.extend(template.case().input_files());
     let mut outputs = Vec::from_iter(args.html.clone());
     for topology in &topologies {
         outputs.push(args.out.join(file_name(topology)));
@@ -154,6 +152,7 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
     }
     // The child processes' own announcements are not shown.
+    template.case().print_source_notes();
     template.case().programs.iter().for_each(crate::program::announce);
     let drafts = tempfile::Builder::new().prefix("gridseal-exhaust-").tempdir()?;
     let (total, counts) = (topologies.len(), Mutex::new((0, 0)));

@@ -73,6 +73,7 @@ impl Fault {
             | Fault::DamageArchive(node)
             | Fault::EmptyDisk(node)
             | Fault::Restart(node)
+            | Fault::Wrong(node)
             | Fault::NewerBuild(node, _)
             | Fault::Join(node)
             | Fault::Promote(node)

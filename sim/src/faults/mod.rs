@@ -1,6 +1,7 @@
 //! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be printed and shrunk.
 
 mod admin_orders;
+pub(crate) mod clock;
 mod degraded;
 mod disks;
 pub mod duration;
@@ -175,6 +176,9 @@ pub enum Fault {
     Refuse(u64, u64),
     /// The node's call-backs are lost, so a peer that can't dial it gets no connection, as with release 0.9.0. It ends as a partition does.
     NoCallBacks(u64),
+    /// Like [`Fault::Restart`]. A node that the case lists as dishonest is honest until then, and stays dishonest afterwards.
+    #[doc(hidden)]
+    Wrong(u64),
 }
 
 /// A kind of durable file.
@@ -407,6 +411,7 @@ impl fmt::Display for Fault {
                 write!(f, "n{node} is killed and gets a copy of n{other}'s disk")
             }
             Fault::Restart(node) => write!(f, "n{node} is shut down and restarted"),
+            Fault::Wrong(node) => write!(f, "n{node} is restarted, and computes its seals wrongly"),
             Fault::NewerBuild(node, true) => write!(f, "n{node} is replaced by a newer build"),
             Fault::NewerBuild(node, false) => write!(f, "n{node} is replaced by the current build"),
             Fault::Join(node) => write!(f, "n{node} is started; the admin is to add it as a learner"),

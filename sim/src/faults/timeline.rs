@@ -117,6 +117,9 @@ pub enum EventKind {
     /// A simulated node is the first to have this block's certificate. Unlike [`EventKind::Certified`], it is not sampled.
     #[doc(hidden)]
     FirstCertified(u64),
+    /// A node confirms a trade's meter values of one epoch.
+    #[doc(hidden)]
+    ValuesConfirmed { epoch: u64, due_ms: u64, count: usize },
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.

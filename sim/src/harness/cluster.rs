@@ -229,6 +229,8 @@ pub struct ClusterSetup {
     pub(crate) genesis: Genesis,
     /// The Byzantine nodes. A node whose ledger is corrupt must detect that itself.
     corrupt: BTreeMap<u64, ByzantineConfig>,
+    /// The virtual time before which such a node starts as an honest one.
+    wrong_from_ms: BTreeMap<u64, u64>,
     /// How often each node was given a new key.
     renewed: Arc<Mutex<BTreeMap<NodeId, u64>>>,
     view: Shared,
@@ -326,6 +328,7 @@ impl ClusterSetup {
             cluster,
             genesis,
             corrupt: case.corrupt.clone(),
+            wrong_from_ms: case.wrong_from_ms(),
             renewed: Arc::default(),
             view,
         })
@@ -404,7 +407,13 @@ impl LastRecorded {
 /// A node's process: starts the production node and samples its state until it stops.
 async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     let (id, boot) = (machine.id, machine.boot);
-    let (config, view) = (setup.config(id), setup.view);
+    let mut config = setup.config(id);
+    let view = setup.view;
+    let wrong_from_ms = setup.wrong_from_ms.get(&id);
+    if wrong_from_ms.is_some_and(|from_ms| machine.time.now_ms() < *from_ms) {
+        config.falsify = None;
+    }
+
     let is_corrupt = config.falsify.is_some_and(|how| how.is_of_ledger());
     {
         let mut view = view.lock();

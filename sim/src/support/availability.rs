@@ -14,6 +14,9 @@ const CERTIFICATE: &str = "longest wait for a certificate after a seal";
 const TEST_WRITES: &str =
     "test writes measured that to within 100 ms; they add load, so a run without them can differ";
 
+/// Replaces the wait of a trade's own clients, which is mostly the pause between their writes.
+const NOT_MEASURED: &str = "the outage was not measured; `test_writes = true` does that";
+
 fn outage_name(has_test_writes: bool) -> &'static str {
     if has_test_writes { OUTAGE } else { OWN_CLIENTS }
 }
@@ -71,6 +74,9 @@ pub(crate) struct Availability {
     /// Whether test writes measured that. Otherwise it depends on when the clients happened to write.
     #[serde(default)]
     pub(crate) test_writes: bool,
+    /// Whether the clients are those of a trade.
+    #[serde(default)]
+    pub(crate) is_of_trade: bool,
     /// The nodes at which writes failed in that time.
     pub(crate) outage_nodes: BTreeSet<u64>,
     /// The longest wait at a node that was cut off or down while a majority existed elsewhere, which is no outage of the cluster.
@@ -90,6 +96,7 @@ impl Availability {
         let mut lines = Vec::new();
         let outage = outage_name(self.test_writes);
         match self.longest_outage {
+            _ if self.is_of_trade && !self.test_writes => lines.push(NOT_MEASURED.to_owned()),
             Some(wait) if self.outage_nodes.is_empty() => lines.push(format!("{outage}: {wait}")),
             Some(wait) => lines.push(format!(
                 "{outage}: {wait}; writes failed at {}",
@@ -136,6 +143,8 @@ struct WaitOfRun {
 pub(crate) struct Worst {
     longest_outage: Option<WaitOfRun>,
     test_writes: bool,
+    #[serde(skip)]
+    is_of_trade: bool,
     longest_certificate_wait: Option<WaitOfRun>,
 }
 
@@ -143,6 +152,7 @@ impl Worst {
     /// Adds a run. The result doesn't depend on the order in which runs are added.
     pub(crate) fn add(&mut self, run: &str, availability: &Availability) {
         self.test_writes |= availability.test_writes;
+        self.is_of_trade |= availability.is_of_trade;
 
         for (worst, wait) in [
             (&mut self.longest_outage, availability.longest_outage),
@@ -163,7 +173,9 @@ impl Worst {
     /// One line for each kind of wait that some run had.
     pub(crate) fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        if let Some(WaitOfRun { run, wait }) = &self.longest_outage {
+        if self.is_of_trade && !self.test_writes {
+            lines.push(NOT_MEASURED.to_owned());
+        } else if let Some(WaitOfRun { run, wait }) = &self.longest_outage {
             lines.push(format!("{}: {wait}, in {run}", outage_name(self.test_writes)));
             if self.test_writes {
                 lines.push(TEST_WRITES.to_owned());

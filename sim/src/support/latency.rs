@@ -1,4 +1,4 @@
-//! How long a trade's writes and certificates took.
+//! How long a trade's meter values and certificates took.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ impl Distribution {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Latency {
-    /// From the first attempt at meter values or a seal to its confirmation.
+    /// From when a meter value is due until it is confirmed.
     pub(crate) write: Distribution,
     /// From when a node first has a block with seals until a node has its certificate.
     pub(crate) certificate: Distribution,
@@ -66,7 +66,10 @@ impl Latency {
 
     /// One line for each kind that has samples.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let lines = [self.write.line("writes"), self.certificate.line("certificates")];
+        let lines = [
+            self.write.line("meter values"),
+            self.certificate.line("certificates"),
+        ];
         lines.into_iter().flatten().collect()
     }
 }

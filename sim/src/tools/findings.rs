@@ -11,7 +11,9 @@ use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
 use crate::case::settings;
 use crate::case::verdict::Verdict;
+use crate::faults::timeline::EventKind;
 use crate::support::latency::Latency;
+use crate::support::trace::Origin;
 
 /// Follows the number of deliveries that were compared.
 pub(crate) const DELIVERIES_COMPARED: &str =
@@ -55,9 +57,18 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
             left_out.map(|(node, why)| format!("n{node}: {why}")).collect(),
         ),
         (TRADES, trades(assessment)),
+        (trade_findings::STATEMENTS, trade_findings::statements(assessment)),
         (
             trade_findings::CORRECTIONS,
             trade_findings::corrections(assessment),
+        ),
+        (
+            ALARMS,
+            if lists_faults {
+                alarms(assessment)
+            } else {
+                Vec::new()
+            },
         ),
         ("Agreement", agreement),
         (AVAILABILITY, assessment.availability.lines()),
@@ -182,6 +193,22 @@ pub(super) fn event(line: &Line) -> String {
 pub(super) const AVAILABILITY: &str = "Availability";
 /// The heading of [`trades`].
 pub(super) const TRADES: &str = "PPAs";
+
+/// The heading of [`alarms`].
+pub(super) const ALARMS: &str = "Alarms";
+
+/// Each node's first alarm.
+pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
+    let mut lines = BTreeMap::new();
+    for event in &assessment.report.timeline.events {
+        if let (EventKind::Alarm(why), Origin::Node(node)) = (&event.what, event.who) {
+            let at = seconds(event.at_ms);
+            let line = || format!("n{node} raised an alarm at {at}: {}", shortened(why, 400));
+            lines.entry(node).or_insert_with(line);
+        }
+    }
+    lines.into_values().collect()
+}
 
 /// The heading of [`latency`].
 pub(super) const LATENCY: &str = "Latency";

@@ -84,9 +84,7 @@ impl ShrinkArgs {
     /// Chooses the file for the result, and checks that it can be written and is none of the case's inputs.
     fn output_file(&self, case: &RunSpec) -> io::Result<PathBuf> {
         let mut inputs = Vec::from_iter(self.file.clone());
-        for program in &case.programs {
-            inputs.extend(program.input_files());
-        }
+        inputs.extend(case.input_files());
 
         let usual = PathBuf::from(format!("failed-{}.toml", case.seed));
         let out = if let Some(out) = &self.out {
@@ -455,7 +453,10 @@ impl Shrinker<'_> {
         self.try_edit("no faults in the final checks", |case| case.mix.thorough = false);
         self.try_edit("perfect links", |case| case.rough = false);
         self.try_edit("no generated faults", |case| case.drawn = false);
-        self.try_edit("no Byzantine node", |case| case.corrupt.clear());
+        self.try_edit("no Byzantine node", |case| {
+            case.corrupt.clear();
+            case.steps.retain(|(_, fault)| !matches!(fault, Fault::Wrong(_)));
+        });
         for (kind, _) in Mix::default().weights().filter(|(kind, _)| *kind != "settle") {
             self.try_edit(&format!("no {kind}"), |case| case.mix.disable(kind, case.rules));
         }
@@ -479,6 +480,10 @@ impl Shrinker<'_> {
                         .filter(|(node, _)| *node <= nodes)
                         .take(tolerated_faulty)
                         .collect();
+                    case.steps.retain(|(_, fault)| match fault {
+                        Fault::Wrong(node) => case.corrupt.contains_key(node),
+                        _ => true,
+                    });
                 })
             {
                 return;

@@ -16,15 +16,45 @@ pub(super) const CORRECTIONS: &str = "Corrections";
 pub(super) fn deliveries(trade: &TradeResult) -> Vec<String> {
     let lines = trade.ppas.iter().map(|ppa| {
         let Delivered { wh, amount } = ppa.delivered;
+        let because = ppa.why_nothing.as_ref().map(|why| format!(", because {why}"));
         format!(
-            "{}: {} delivered {wh} Wh to {} for {}",
+            "{}: {} delivered {wh} Wh to {} for {}{}",
             ppa.id,
             ppa.seller,
             ppa.buyer,
-            money(amount)
+            money(amount),
+            because.unwrap_or_default()
         )
     });
     lines.collect()
+}
+
+/// The heading of [`statements`].
+pub(super) const STATEMENTS: &str = "Statements";
+
+/// The most statements that a report lists.
+const MAX_STATEMENTS: usize = 20;
+
+/// One journal of a trade with upstreams, in the form in which `gridseal up` prints the lesson.
+pub(super) fn statements(assessment: &Assessment) -> Vec<String> {
+    let Some(journal) = assessment.trade.and_then(|trade| trade.journal.as_ref()) else {
+        return Vec::new();
+    };
+
+    let mut lines = vec![format!(
+        "the journal of {} in epoch {}:",
+        journal.asset, journal.epoch
+    )];
+    for statement in journal.statements.iter().take(MAX_STATEMENTS) {
+        lines.push(format!(
+            "{:<11} → {:<11} {} Wh  {}",
+            statement.from, statement.to, statement.energy, statement.kind
+        ));
+    }
+    if journal.statements.len() > MAX_STATEMENTS {
+        lines.push(format!("and {} more", journal.statements.len() - MAX_STATEMENTS));
+    }
+    lines
 }
 
 /// What the first seals delivered in the epochs that were corrected, and what became of that.

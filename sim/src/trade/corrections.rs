@@ -9,7 +9,7 @@ use super::bills::Delivered;
 use super::{Ppa, Trade};
 
 /// A node's responses to `balancing.journal`, by asset and epoch.
-type Journals = BTreeMap<(String, u64), Value>;
+pub(super) type Journals = BTreeMap<(String, u64), Value>;
 
 /// An epoch whose deliveries changed after its first seal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -32,7 +32,8 @@ struct Posting {
 impl Posting {
     /// Returns `None` for a statement that is not of this PPA.
     fn read(statement: &Value, ppa: &Ppa) -> Option<Posting> {
-        if !ppa.has_version(statement["contractId"].as_str()?) {
+        // A buyer that is the seller's upstream also has the PPA's counters in its journal.
+        if !ppa.has_version(statement["contractId"].as_str()?) || statement["kind"] == "counter" {
             return None;
         }
 
@@ -60,10 +61,13 @@ impl Trade {
     ) -> Option<Correction> {
         let mut postings: Vec<Vec<Posting>> = Vec::new();
         for ppa in &self.ppas {
-            let statements = journals.get(&(ppa.buyer.clone(), epoch))?["statements"].as_array()?;
+            // A buyer without values has no journal unless something was delivered to it.
+            let journal = journals.get(&(ppa.buyer.clone(), epoch));
+            let statements = journal.and_then(|journal| journal["statements"].as_array());
             postings.push(
                 statements
-                    .iter()
+                    .into_iter()
+                    .flatten()
                     .filter_map(|statement| Posting::read(statement, ppa))
                     .collect(),
             );

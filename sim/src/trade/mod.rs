@@ -5,16 +5,26 @@
 pub(crate) mod amounts;
 pub(crate) mod bills;
 pub(crate) mod corrections;
+pub(crate) mod day;
 pub(crate) mod expect;
+mod idle;
+pub(crate) mod journal;
+mod meter_file;
+pub(crate) mod meter_list;
+pub(crate) mod mistake;
 mod names;
 pub(crate) mod read;
 pub(crate) mod requests;
 mod write;
 
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
 
 /// The time from one epoch's meter values to the next.
 pub(crate) const EPOCH_INTERVAL_MS: u64 = 1_000;
+/// One GWh. Together with the limits of prices and of the lists' lengths, it keeps every sum within the ledger's range.
+const MAX_WH: i64 = 1_000_000_000;
 /// The meter to which the final checks write, so that they leave the trade as it is.
 pub(crate) const FINAL_CHECKS_METER: &str = "final-checks";
 
@@ -32,12 +42,30 @@ pub(crate) struct Trade {
     pub(crate) changes: Vec<Change>,
     /// Whether test writes measure the outage. With `None`, the scenario leaves that open, and only `exhaust` sends them.
     pub(crate) test_writes: Option<bool>,
+    pub(crate) sources: Sources,
+}
+
+/// Where the meters' values came from. A saved scenario has the values themselves instead.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Sources {
+    /// The meter files and their layouts.
+    pub(crate) files: Vec<PathBuf>,
+    /// How they were read, with the reader's warnings.
+    pub(crate) notes: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meter {
     pub(crate) name: String,
-    /// The node that it reports to.
+    /// The meter that it draws from and feeds into, instead of the grid.
+    pub(crate) upstream: Option<String>,
+    /// An asset such as a balancing group has none.
+    pub(crate) values: Option<Values>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Values {
+    /// The node that they are reported to.
     pub(crate) node: u64,
     /// What it draws in each epoch. Feed-in is negative.
     pub(crate) wh: Vec<i64>,
@@ -122,7 +150,10 @@ impl Trade {
 
     /// The highest node that a meter or a change names.
     pub(crate) fn highest_node(&self) -> u64 {
-        let of_meters = self.meters.iter().map(|meter| meter.node);
+        let of_meters = self
+            .meters
+            .iter()
+            .filter_map(|meter| Some(meter.values.as_ref()?.node));
         let of_changes = self.changes.iter().map(|change| change.node);
         of_meters.chain(of_changes).max().unwrap_or(0)
     }
@@ -140,6 +171,18 @@ impl Trade {
         let values_and_seals = 3 * self.epochs;
         let bills = nodes * self.meters.len() as u64;
         1_000 * (values_and_seals + self.changes.len() as u64 + bills)
+    }
+
+    fn find_meter(&self, name: &str) -> Result<usize, String> {
+        names::find("meter", name, self.meters.iter().map(|meter| &meter.name))
+    }
+
+    /// A meter's name, and then those of the meters above it. It never ends if they form a cycle, which reading refuses.
+    fn chain<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        std::iter::successors(Some(name), |name| {
+            let meter = self.meters.iter().find(|meter| meter.name == *name)?;
+            meter.upstream.as_deref()
+        })
     }
 
     fn subject(&self, change: &Change) -> Subject<'_> {

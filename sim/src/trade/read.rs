@@ -1,51 +1,28 @@
 //! Validates the lists `meter`, `ppa` and `change`, so that the cluster has no reason to refuse any of their requests.
 
+use std::path::Path;
+
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
 use super::amounts::read_energy;
-use super::{Change, ChangeKind, Delivery, EPOCH_INTERVAL_MS, FINAL_CHECKS_METER, Meter, Ppa, Trade, names};
+use super::day::{self, Day};
+use super::meter_list::{MeterEntry, MeterList, read_node};
+use super::mistake::Mistake;
+use super::{Change, ChangeKind, Delivery, EPOCH_INTERVAL_MS, MAX_WH, Ppa, Sources, Trade, names};
+use crate::faults::clock::is_time_of_day;
 use crate::faults::duration::{DurationText, duration, read_duration};
 
 /// The limit of each list's length.
 const MAX_ENTRIES: usize = 200;
 /// The limit of meters times epochs, and of PPAs times epochs. The final checks hold every journal of every node in memory.
 const MAX_VALUES: u64 = 20_000;
-/// One GWh. Together with [`MAX_PRICE`] and [`MAX_VALUES`], it keeps every sum within the ledger's range.
-const MAX_WH: i64 = 1_000_000_000;
 /// 10,000 ct per kWh.
 const MAX_PRICE: i64 = 100_000_000;
 /// A request may be repeated throughout a run, and the ledger remembers its idempotency key for only fifteen minutes.
 pub(crate) const MAX_DURATION_MS: u64 = 600_000;
 /// The latest start, for the same reason.
 const MAX_START_MS: u64 = 180_000;
-/// The final checks' meter, and the root of all balancing groups.
-const RESERVED: [&str; 2] = [FINAL_CHECKS_METER, "eaf_generic_balancegroup"];
-
-/// A mistake in a scenario file.
-#[derive(Debug)]
-pub(crate) struct Mistake {
-    /// The byte offset of the entry that has it.
-    pub(crate) offset: usize,
-    pub(crate) what: String,
-}
-
-impl Mistake {
-    pub(crate) fn at<T>(entry: &Spanned<T>, what: impl Into<String>) -> Self {
-        Mistake {
-            offset: entry.span().start,
-            what: what.into(),
-        }
-    }
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct MeterEntry {
-    name: String,
-    node: u64,
-    wh: Value,
-}
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -66,7 +43,8 @@ pub(crate) struct PpaEntry {
 pub(crate) struct ChangeEntry {
     at: DurationText,
     node: u64,
-    from_epoch: Option<u64>,
+    /// A number, or the time of day at which the epoch begins.
+    from_epoch: Option<Value>,
     ppa: Option<String>,
     price: Option<Value>,
     energy: Option<Value>,
@@ -81,6 +59,9 @@ pub(crate) struct Lists<'a> {
     pub(crate) ppas: &'a [Spanned<PpaEntry>],
     pub(crate) changes: &'a [Spanned<ChangeEntry>],
     pub(crate) start: Option<&'a Spanned<DurationText>>,
+    pub(crate) day: Option<&'a Day>,
+    /// The folder to which the meters' paths are relative.
+    pub(crate) folder: &'a Path,
     pub(crate) nodes: u64,
     pub(crate) duration_ms: u64,
 }
@@ -92,7 +73,7 @@ impl Lists<'_> {
             return self.check_empty().map(|()| None);
         }
 
-        let start_ms = self.read_start()?;
+        let start_ms = read_start(self.start)?;
         let epochs = self.count_epochs(start_ms)?;
         check_length("meter", self.meters, epochs)?;
         check_length("ppa", self.ppas, epochs)?;
@@ -105,11 +86,17 @@ impl Lists<'_> {
             ppas: Vec::new(),
             changes: Vec::new(),
             test_writes: None,
+            sources: Sources::default(),
         };
-        for entry in self.meters {
-            let meter = self.read_meter(entry.get_ref(), &trade);
-            trade.meters.push(meter.map_err(|what| Mistake::at(entry, what))?);
-        }
+        let meters = MeterList {
+            entries: self.meters,
+            day: self.day,
+            folder: self.folder,
+            nodes: self.nodes,
+        };
+        meters.add_to(&mut trade)?;
+        trade.sources.notes.extend(self.day.map(Day::note));
+
         for entry in self.ppas {
             let ppa = read_ppa(entry.get_ref(), &trade);
             trade.ppas.push(ppa.map_err(|what| Mistake::at(entry, what))?);
@@ -139,26 +126,13 @@ impl Lists<'_> {
         }
     }
 
-    fn read_start(&self) -> Result<u64, Mistake> {
-        let Some(start) = self.start else {
-            return Ok(0);
-        };
-        match read_duration(&start.get_ref().0) {
-            Ok(start_ms @ ..=MAX_START_MS) => Ok(start_ms),
-            Ok(_) => Err(Mistake::at(
-                start,
-                "`trade_from` is too late; expected at most `3m`",
-            )),
-            Err(what) => Err(Mistake::at(start, what)),
-        }
-    }
-
-    /// The length of the first list of values. Without one, there are as many epochs as fit into the scenario.
+    /// The length of the day, or else of the first list of values. Without either, there are as many epochs as fit into the scenario.
     fn count_epochs(&self, start_ms: u64) -> Result<u64, Mistake> {
         let fitting = self.duration_ms.saturating_sub(start_ms + 1) / EPOCH_INTERVAL_MS;
         let mut meters = self.meters.iter();
-        let listed = meters.find_map(|entry| Some((entry, entry.get_ref().wh.as_array()?.len() as u64)));
-        let (entry, epochs) = listed.unwrap_or((&self.meters[0], fitting.max(1)));
+        let listed = meters.find_map(|entry| Some((entry, entry.get_ref().listed_epochs()?)));
+        let of_day = self.day.map(|day| (&self.meters[0], day.epochs()));
+        let (entry, epochs) = of_day.or(listed).unwrap_or((&self.meters[0], fitting.max(1)));
 
         if epochs == 0 {
             return Err(Mistake::at(
@@ -176,40 +150,8 @@ impl Lists<'_> {
         Ok(epochs)
     }
 
-    fn read_node(&self, node: u64) -> Result<u64, String> {
-        if !(1..=self.nodes).contains(&node) {
-            return Err(format!("`node` is {node}; expected one from 1 to {}", self.nodes));
-        }
-        Ok(node)
-    }
-
-    fn read_meter(&self, entry: &MeterEntry, trade: &Trade) -> Result<Meter, String> {
-        let name = entry.name.clone();
-        names::check(&name)?;
-        if RESERVED.contains(&name.as_str()) || trade.find_meter(&name).is_ok() {
-            return Err(format!("the name {name:?} is taken; choose another"));
-        }
-
-        let epochs = trade.epochs as usize;
-        let wh = match &entry.wh {
-            Value::Array(values) => values.iter().map(read_value).collect::<Result<_, _>>()?,
-            value => vec![read_value(value)?; epochs],
-        };
-        if wh.len() != epochs {
-            return Err(format!(
-                "`wh` is a list of {}, but an earlier meter has {epochs}; expected as many values, or one number without brackets",
-                wh.len()
-            ));
-        }
-        Ok(Meter {
-            name,
-            node: self.read_node(entry.node)?,
-            wh,
-        })
-    }
-
     fn read_change(&self, entry: &ChangeEntry, trade: &Trade) -> Result<Change, String> {
-        let at_ms = read_duration(&entry.at.0)?;
+        let at_ms = day::read_moment(self.day, &entry.at.0)?;
         if at_ms >= self.duration_ms {
             return Err(format!(
                 "`at` is `{}`; expected a time before `duration`, {}",
@@ -218,10 +160,12 @@ impl Lists<'_> {
             ));
         }
 
-        let Some(from_epoch) = entry
-            .from_epoch
-            .filter(|epoch| (1..=trade.epochs).contains(epoch))
-        else {
+        let from_epoch = match &entry.from_epoch {
+            Some(Value::String(text)) if is_time_of_day(text) => Some(day::read_epoch(self.day, text)?),
+            Some(Value::Integer(epoch)) => u64::try_from(*epoch).ok(),
+            _ => None,
+        };
+        let Some(from_epoch) = from_epoch.filter(|epoch| (1..=trade.epochs).contains(epoch)) else {
             return Err(format!(
                 "a change needs `from_epoch`, the first epoch to which it applies; expected 1 to {}",
                 trade.epochs
@@ -229,7 +173,7 @@ impl Lists<'_> {
         };
         Ok(Change {
             at_ms,
-            node: self.read_node(entry.node)?,
+            node: read_node(entry.node, self.nodes)?,
             from_epoch,
             kind: read_kind(entry, trade)?,
         })
@@ -237,12 +181,23 @@ impl Lists<'_> {
 }
 
 impl Trade {
-    pub(super) fn find_meter(&self, name: &str) -> Result<usize, String> {
-        names::find("meter", name, self.meters.iter().map(|meter| &meter.name))
-    }
-
     fn find_ppa(&self, id: &str) -> Result<usize, String> {
         names::find("PPA", id, self.ppas.iter().map(|ppa| &ppa.id))
+    }
+}
+
+/// Reads `trade_from`.
+pub(crate) fn read_start(start: Option<&Spanned<DurationText>>) -> Result<u64, Mistake> {
+    let Some(start) = start else {
+        return Ok(0);
+    };
+    match read_duration(&start.get_ref().0) {
+        Ok(start_ms @ ..=MAX_START_MS) => Ok(start_ms),
+        Ok(_) => Err(Mistake::at(
+            start,
+            "`trade_from` is too late; expected at most `3m`",
+        )),
+        Err(what) => Err(Mistake::at(start, what)),
     }
 }
 
@@ -262,13 +217,6 @@ fn check_length<T>(list: &str, entries: &[Spanned<T>], epochs: u64) -> Result<()
         return Err(Mistake::at(&entries[0], what));
     }
     Ok(())
-}
-
-fn read_value(value: &Value) -> Result<i64, String> {
-    let wh = value.as_integer().filter(|wh| (-MAX_WH..=MAX_WH).contains(wh));
-    wh.ok_or_else(|| {
-        format!("`wh` has {value}; expected whole watt-hours up to 1 GWh, such as 700, or -400 for feed-in")
-    })
 }
 
 fn read_ppa_energy(value: &Value) -> Result<i64, String> {

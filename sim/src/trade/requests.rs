@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::{Change, ChangeKind, Ppa, Subject, Trade};
 
 /// The actions with which the sites report their meter values and seal them.
-pub(crate) const REPORT: &str = "balancing.addSettlements";
-pub(crate) const SEAL: &str = "balancing.sealEpoch";
+const REPORT: &str = "balancing.addSettlements";
+const SEAL: &str = "balancing.sealEpoch";
 
 /// A write.
 #[derive(Debug)]
@@ -61,8 +61,30 @@ impl Version {
 }
 
 impl Trade {
-    /// The batch that creates all PPAs, if there are any. They are valid only in the trade's epochs, because the final checks seal others.
-    pub(crate) fn creation(&self) -> Option<Request> {
+    /// The batches that create the assets and then the PPAs.
+    pub(crate) fn creation(&self) -> Vec<Request> {
+        self.asset_creation()
+            .into_iter()
+            .chain(self.ppa_creation())
+            .collect()
+    }
+
+    /// The other meters come into being with their first value.
+    fn asset_creation(&self) -> Option<Request> {
+        let mut items = Vec::new();
+        for meter in &self.meters {
+            if let Some(upstream) = &meter.upstream {
+                let rule = json!({"from": upstream, "to": upstream});
+                items.push(json!({"assetId": meter.name, "type": "balance", "balancerule": rule}));
+            } else if meter.values.is_none() {
+                items.push(json!({"assetId": meter.name, "type": "balance"}));
+            }
+        }
+        (!items.is_empty()).then(|| Request::new("asset.upsertMany", items.into()))
+    }
+
+    /// The PPAs are valid only in the trade's epochs, because the final checks seal others.
+    fn ppa_creation(&self) -> Option<Request> {
         if self.ppas.is_empty() {
             return None;
         }
@@ -78,14 +100,21 @@ impl Trade {
 
     /// The batch with an epoch's values of a node's meters, if it has any.
     pub(crate) fn report(&self, node: u64, epoch: u64) -> Option<Request> {
-        let meters = self.meters.iter().filter(|meter| meter.node == node);
-        let values = Vec::from_iter(meters.map(|meter| Reported {
-            meter: meter.name.clone(),
-            epoch,
-            consumption: meter.wh[epoch as usize - 1],
-            // The checkers tell a meter's values apart by their labels.
-            label: format!("epoch-{epoch}"),
-        }));
+        let mut values = Vec::new();
+        for meter in &self.meters {
+            let Some(own) = meter.values.as_ref().filter(|own| own.node == node) else {
+                continue;
+            };
+            let drawn = own.wh[epoch as usize - 1];
+            values.push(Reported {
+                meter: meter.name.clone(),
+                epoch,
+                // The API counts a positive value as feed-in once the asset's rule has a `to`.
+                consumption: if meter.upstream.is_some() { -drawn } else { drawn },
+                // The checkers tell a meter's values apart by their labels.
+                label: format!("epoch-{epoch}"),
+            });
+        }
         if values.is_empty() {
             return None;
         }

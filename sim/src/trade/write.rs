@@ -4,7 +4,7 @@ use serde_json::json;
 use toml::Value;
 
 use super::amounts::exact;
-use super::{Change, ChangeKind, Meter, Ppa, Trade};
+use super::{Change, ChangeKind, Meter, Ppa, Trade, Values};
 use crate::faults::duration::duration;
 
 impl Trade {
@@ -61,12 +61,14 @@ fn list(key: &str, entries: impl Iterator<Item = String>) -> String {
 
 /// Lists even equal values, so that the number of epochs doesn't depend on the file's `duration`.
 fn meter_fields(meter: &Meter) -> String {
-    format!(
-        "name = {}, node = {}, wh = {:?}",
-        quoted(&meter.name),
-        meter.node,
-        meter.wh
-    )
+    let mut fields = vec![format!("name = {}", quoted(&meter.name))];
+    if let Some(upstream) = &meter.upstream {
+        fields.push(format!("upstream = {}", quoted(upstream)));
+    }
+    if let Some(Values { node, wh }) = &meter.values {
+        fields.push(format!("node = {node}, wh = {wh:?}"));
+    }
+    fields.join(", ")
 }
 
 fn ppa_fields(ppa: &Ppa) -> String {

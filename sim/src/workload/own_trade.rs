@@ -14,6 +14,7 @@ use super::client::{Client, outcome_of, record_attempt};
 use super::final_checks::restart_of;
 use super::http::{NoResponse, Response};
 use super::test_writes::TestWrites;
+use crate::faults::timeline::{self, EventKind};
 use crate::support::trace;
 use crate::trade::bills::{Bill, Bills};
 use crate::trade::requests::Request;
@@ -50,8 +51,14 @@ impl OwnTrade {
     ) -> Result<(), String> {
         let mut founder = client("founder");
         founder.await_start().await;
-        if let Some(request) = self.trade.creation() {
-            let creation = founder.confirm(request);
+        let requests = self.trade.creation();
+        if !requests.is_empty() {
+            let creation = async {
+                for request in requests {
+                    founder.confirm(request).await?;
+                }
+                Ok::<_, String>(())
+            };
             if self.trade.has_test_writes() {
                 test_writes.as_first_tick(creation).await?;
             } else {
@@ -115,8 +122,11 @@ impl Client {
         self.home = Some(node);
         for epoch in 1..=trade.epochs {
             if let Some(request) = trade.report(node, epoch) {
-                self.sleep_until(trade.report_ms(epoch)).await;
+                let due_ms = trade.report_ms(epoch);
+                let count = request.values.len();
+                self.sleep_until(due_ms).await;
                 self.confirm(request).await?;
+                timeline::note(EventKind::ValuesConfirmed { epoch, due_ms, count });
             }
             self.sleep_until(trade.report_ms(epoch) + SEAL_DELAY_MS).await;
             self.confirm(Request::seal(epoch)).await?;

@@ -225,6 +225,23 @@ fault = [
 }
 
 #[test]
+fn the_report_has_the_users_names() {
+    let folder = Folder::with(
+        &SCENARIO
+            .replace("13:00", "12:15")
+            .replace("nodes = 3", "nodes = 2"),
+    );
+    let named = COMMUNITY.replace("[{ seller", "[{ name = 'sun', seller");
+    folder.write("community.toml", &named.replace("sharing = {", "# {"));
+
+    let text = folder.sim("scenario noon.toml", 0);
+    assert!(
+        text.contains("  sun: =Roof delivered ") && text.contains(" Wh to House_12\n"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_node_with_wrong_seals_raises_an_alarm_and_changes_no_bill() {
     let wrong = "nodes = 3\ncorrupt = [{ node = 1, from_entry = 1 }]\nexpect = ['alarm on node 1']";
     let members = Folder::with(&SCENARIO.replace("nodes = 3", wrong)).members("--json");
@@ -384,7 +401,7 @@ fn gate_errors_are_reported_with_the_line_and_the_remedy() {
             10,
             "unknown member \"House_13\"; expected one of \"=Roof\"",
         ),
-        ("12:10 to 12:55", "5s", 11, "expected the community's clock"),
+        ("12:10 to 12:55", "5s", 11, "expected a time of day"),
         (
             "12:10 to 12:55",
             "12:55 to 12:10",

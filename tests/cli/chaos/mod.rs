@@ -1,5 +1,6 @@
 //! Scenarios on real processes.
 
+mod meter_files;
 mod random;
 mod words;
 

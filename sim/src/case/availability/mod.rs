@@ -11,7 +11,6 @@ use super::run_report::RunReport;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::{Availability, Wait, WaitAtNode, Warning, longest};
 use crate::support::latency::Latency;
-use crate::trade::requests::{REPORT, SEAL};
 
 /// After a failed write, clients count as still trying if one of them sends another within this time.
 const RETRY_MS: u64 = 5_000;
@@ -46,6 +45,7 @@ impl RunReport {
         Availability {
             longest_outage,
             test_writes,
+            is_of_trade: false,
             longest_cut_off_wait: longest_sidelined(&sidelined, &all_writes, end_ms),
             ignores_warnings: report.is_real(),
             outage_nodes: failed.map(|(attempt, ..)| attempt.node).collect(),
@@ -57,7 +57,7 @@ impl RunReport {
         }
     }
 
-    /// The latencies of a trade's writes and blocks that began before `until_ms`, however late they ended.
+    /// The latencies of a trade's meter values and blocks that began before `until_ms`, however late they ended.
     pub(crate) fn latency(&self, until_ms: u64) -> Latency {
         let events = &self.report.timeline.events;
         let distribution = |waits: Vec<Wait>| {
@@ -68,20 +68,25 @@ impl RunReport {
         };
 
         Latency {
-            write: distribution(write_waits(events)),
+            write: distribution(value_waits(events)),
             certificate: distribution(certificate_waits(events, u64::MAX)),
         }
     }
 }
 
-/// For each confirmed report or seal of a trade: the time from its first attempt on.
-fn write_waits(events: &[Event]) -> Vec<Wait> {
+/// For each confirmed meter value of a trade: the time from when it was due, which includes its wait behind earlier requests.
+fn value_waits(events: &[Event]) -> Vec<Wait> {
     let mut waits = Vec::new();
-    let mut first_attempts_ms = BTreeMap::new();
-    for (ended_ms, attempt) in sidelined::writes(events) {
-        let from_ms = *first_attempts_ms.entry(attempt.key).or_insert(attempt.asked_ms);
-        if attempt.heard == AttemptResult::Done && [REPORT, SEAL].contains(&attempt.action.as_str()) {
-            waits.push(Wait::between(from_ms, ended_ms, false));
+    for event in events {
+        // The first epoch's values also wait for the connections from their client to the leader.
+        if let EventKind::ValuesConfirmed {
+            epoch: 2..,
+            due_ms,
+            count,
+        } = event.what
+        {
+            let wait = Wait::between(due_ms, event.at_ms.max(due_ms), false);
+            waits.extend(std::iter::repeat_n(wait, count));
         }
     }
     waits

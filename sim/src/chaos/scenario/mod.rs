@@ -30,6 +30,7 @@ use crate::case::timing::ClusterFile;
 use crate::community;
 use crate::examples::Source;
 use crate::harness::cluster::ClusterSetup;
+use crate::support::overwrite;
 use crate::tools::findings::Detail;
 use crate::tools::{html, scenario_report};
 use crate::workload::OwnTrade;
@@ -44,6 +45,7 @@ pub(super) struct Outcome {
 pub(super) async fn main(name: &Path, options: &Options) -> io::Result<bool> {
     let cluster_file = options.cluster.as_deref().map(ClusterFile::read).transpose()?;
     let mut case = load(name, options)?;
+    overwrite::check(&case.input_files(), Vec::from_iter(options.html.clone()))?;
     case.seed = options.seed.unwrap_or(case.seed);
     case.timing = cluster_file.as_ref().map(|file| file.timing).or(case.timing);
 

@@ -88,7 +88,7 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     for (key, is_set) in [
         ("rough", case.rough),
         ("drawn", case.drawn),
-        ("corrupt", !case.corrupt.is_empty()),
+        ("corrupt", case.corrupt.len() > case.wrong_from_ms().len()),
         ("generated_logs", case.mix.generated_logs),
         ("lying_disks", case.lying_disks),
         ("parties", case.parties),

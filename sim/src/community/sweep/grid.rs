@@ -8,11 +8,11 @@ use jiff::ToSpan as _;
 use jiff::civil::Date;
 
 use crate::case::parameters::read_parameter;
-use crate::community::clock::grace;
 use crate::community::market::read_gate;
 use crate::community::read::Overrides;
-use crate::community::settings::{Settings, read_day, read_fault_length};
+use crate::community::settings::{Settings, read_fault_length};
 use crate::faults::LineProperty;
+use crate::faults::clock::{grace, read_day};
 use crate::faults::duration::read_duration;
 
 /// More arguments of `sim sweep`. A new field in the public `SweepArgs` would break struct literals.

@@ -1,7 +1,8 @@
 //! Sweeps a scenario's own trade over numbers of nodes, parameters and seeds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::path::PathBuf;
 
 use checkers::wording::counted;
 use server::outln;
@@ -15,8 +16,9 @@ use crate::support::child;
 
 /// Returns whether every run kept all guarantees.
 pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
-    let (points, seeds) = plan(runner, grid)?;
-    let folder = runner.lock_folder(std::slice::from_ref(&runner.args.file))?;
+    let mut inputs = BTreeSet::from([runner.args.file.clone()]);
+    let (points, seeds) = plan(runner, grid, &mut inputs)?;
+    let folder = runner.lock_folder(&Vec::from_iter(inputs))?;
 
     let queue = Vec::from_iter(
         points
@@ -68,8 +70,8 @@ fn options(point: &Point, seed: u64) -> Vec<String> {
     point.options(Repetition { day: None, seed })
 }
 
-/// Checks the file with every combination of settings, and returns the points and the seeds.
-fn plan(runner: &Runner, grid: &Grid) -> io::Result<(Vec<Point>, Vec<u64>)> {
+/// Checks the file with every combination of settings, and returns the points and the seeds. Adds the files that it reads to `inputs`.
+fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Result<(Vec<Point>, Vec<u64>)> {
     let args = runner.args;
     let refusal = |what: &str| io::Error::other(format!("{} {what}", runner.name.display()));
 
@@ -89,6 +91,7 @@ fn plan(runner: &Runner, grid: &Grid) -> io::Result<(Vec<Point>, Vec<u64>)> {
             ));
         }
 
+        inputs.extend(case.input_files());
         file_seed = case.seed;
         points.push(Point {
             nodes: case.nodes,

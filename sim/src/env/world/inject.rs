@@ -205,6 +205,10 @@ impl World {
                 self.on(*node, |host| host.ask_to_end());
                 self.shutting_down.entry(*node).or_insert(until);
             }
+            // A node that is down computes wrongly once it starts.
+            Fault::Wrong(node) if self.node(*node).is_some_and(|host| host.is_running()) => {
+                self.apply(&Fault::Restart(*node));
+            }
             Fault::SlowNode(node, true) => {
                 self.slow.insert(*node);
             }

@@ -1,5 +1,6 @@
 //! The fault syntax of scenario files: names, fields and formatting.
 
+mod break_words;
 mod node_id;
 mod step;
 
@@ -45,7 +46,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 67] = [
+static NAMES: [(&str, Arguments); 68] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -116,6 +117,7 @@ static NAMES: [(&str, Arguments); 67] = [
     ("tunnel-mtu", Tunnel),
     ("refuse", Direction(Fault::Refuse)),
     ("no-call-backs", Nodes(Fault::NoCallBacks)),
+    ("wrong", Nodes(Fault::Wrong)),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -132,7 +134,7 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
         .iter()
         .filter(|(_, takes)| !matches!(takes, Line(property) if property.is_wide_area()))
         .map(|(name, _)| *name)
-        .filter(|name| !matches!(*name, "refuse" | "no-call-backs"))
+        .filter(|name| !matches!(*name, "refuse" | "no-call-backs" | "wrong"))
 }
 
 impl Arguments {

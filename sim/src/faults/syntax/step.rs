@@ -8,6 +8,7 @@ use super::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
     SlowLink, Time, Tunnel,
 };
+use super::break_words::{self, Translation};
 use super::{END_PREFIX, NAMES, names, node_id};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::in_force::InForce;
@@ -107,6 +108,9 @@ impl Step {
         match fault {
             Fault::Join(_) | Fault::Promote(_) | Fault::Transfer(_) => Err(format!(
                 "`{name}` has no effect on the leader; expected a node id"
+            )),
+            Fault::Wrong(_) => Err(format!(
+                "`{name}` needs a node id, because the checkers must know the node in advance; use `transfer` to make it the leader"
             )),
             Fault::Ends(_)
             | Fault::Start(_)
@@ -337,6 +341,37 @@ impl Fields<'_> {
         Ok(())
     }
 
+    /// Builds the faults that a word of `gridseal break` stands for.
+    fn translated(&self, translation: Translation) -> Result<Vec<Fault>, String> {
+        let step = self.step;
+        match translation {
+            // With two nodes, `gridseal break cut` means their link, so a list could be misread.
+            Translation::Node(_) if step.name == "cut" && step.nodes.is_some() => Err(
+                "`cut` takes `node`, and `other` for one link; to cut several nodes off, use `partition`"
+                    .to_owned(),
+            ),
+            Translation::Node(fault) => {
+                self.reject_unused_fields("node or nodes")?;
+                self.each(fault)
+            }
+            Translation::Links(fault) => {
+                self.reject_unused_fields("node, other")?;
+                if step.other.is_some() {
+                    let (node, other) = self.two(("node", step.node), ("other", step.other))?;
+                    return Ok(vec![fault(node, other)]);
+                }
+
+                let node = self.one("node", step.node)?;
+                let all = (1..=self.nodes).chain(self.joiners.iter().copied());
+                let faults = Vec::from_iter(all.filter(|peer| *peer != node).map(|peer| fault(node, peer)));
+                if faults.is_empty() {
+                    return Err(format!("`{}` needs a second node; raise `nodes`", step.name));
+                }
+                Ok(faults)
+            }
+        }
+    }
+
     fn faults(&self) -> Result<Vec<Fault>, String> {
         let step = self.step;
         if let Some(cut) = step.name.strip_prefix(END_PREFIX) {
@@ -354,8 +389,18 @@ impl Fields<'_> {
                 )
             });
         }
+        if let Some(translation) = break_words::translation(&step.name, step.other.is_some()) {
+            return self.translated(translation);
+        }
+        if let Some(advice) = break_words::nearest(&step.name) {
+            return Err(format!(
+                "`{}` of `gridseal break` has no exact equivalent in a scenario; {advice}",
+                step.name
+            ));
+        }
+
         let Some((_, takes)) = NAMES.iter().find(|(name, _)| *name == step.name) else {
-            let all: Vec<&str> = names().collect();
+            let all: Vec<&str> = names().chain(break_words::TRANSLATED).collect();
             return Err(format!(
                 "`do` is `{}`; expected one of {}",
                 step.name,
@@ -488,6 +533,41 @@ mod tests {
             "current-build free-disk good-link heal join promote quick-disk quick-node start transfer";
         assert!(refused.is_subset(&no_faults.split(' ').collect()), "{refused:?}");
         assert_eq!(Fault::Cut(LEADER, 2).with_leader(2), None);
+    }
+
+    #[test]
+    fn the_words_of_break_are_translated_or_name_the_nearest_fault() {
+        let read = |fields: &str| {
+            let step: Step = toml::from_str(&format!("at = '1s'\nnode = 2\ndo = {fields}")).unwrap();
+            let timed = step.read(3, &BTreeSet::new())?;
+            Ok::<_, String>(Vec::from_iter(timed.into_iter().map(|timed| timed.fault)))
+        };
+
+        for (fields, faults) in [
+            ("'cut'", vec![Fault::Partition([2].into())]),
+            ("'end-cut'", vec![Fault::Partition([2].into()).ends()]),
+            ("'cut'\nother = 1", vec![Fault::Cut(2, 1)]),
+            ("'deaf'", vec![Fault::OneWay(1, 2), Fault::OneWay(3, 2)]),
+            ("'deaf'\nother = 3", vec![Fault::OneWay(3, 2)]),
+            (
+                "'mute'\nfor = '1s'",
+                vec![Fault::OneWay(2, 1), Fault::OneWay(2, 3)],
+            ),
+            ("'slow'", vec![Fault::LateDisk(2, 200)]),
+            ("'wrong'", vec![Fault::Wrong(2)]),
+        ] {
+            assert_eq!(read(fields), Ok(faults), "{fields}");
+        }
+        for (fields, advice) in [
+            ("'stop'", "`restart`"),
+            ("'delay'", "`round-trip`"),
+            ("'lose'", "`lose-connections`"),
+            ("'mend'", "`heal`"),
+            ("'wrong'\nfor = '1s'", "takes no `for`"),
+            ("'slow'\nby = '1s'", "has no `by`"),
+        ] {
+            assert!(read(fields).unwrap_err().contains(advice), "{fields}");
+        }
     }
 
     #[test]

@@ -35,10 +35,16 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
     let items = |lines: Vec<String>| lines.into_iter().map(|line| item(&line));
     let mut out = section(findings::TRADES, "", items(findings::trades(assessment)));
     out += &section(
+        trade_findings::STATEMENTS,
+        "",
+        items(trade_findings::statements(assessment)),
+    );
+    out += &section(
         trade_findings::CORRECTIONS,
         "",
         items(trade_findings::corrections(assessment)),
     );
+    out += &section(findings::ALARMS, "", items(findings::alarms(assessment)));
     let mut summary = findings::agreement_summary(assessment);
     let legend = assessment.agreement.as_ref().and_then(findings::table_legend);
     summary.extend(legend.map(str::to_owned));

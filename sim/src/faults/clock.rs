@@ -1,31 +1,37 @@
-//! Converts between the community's clock and virtual time, in which a quarter-hour lasts a few seconds.
+//! Converts between the clock of a community or of a trade's day and virtual time, in which a quarter-hour lasts seconds.
 
 use std::ops::Range;
 
-use crate::faults::duration::read_duration;
+use jiff::civil::Date;
 
-/// A quarter-hour on the community's clock.
-pub(super) const QUARTER_MS: u64 = 900_000;
+use super::duration::{DurationText, duration, read_duration};
+use super::syntax::Step;
+
+/// A quarter-hour on the clock.
+const QUARTER_MS: u64 = 900_000;
 const DAY_MINUTES: u64 = 24 * 60;
+const DAY_MS: u64 = DAY_MINUTES * 60_000;
 /// The virtual time reserved for electing a leader and creating the assets and contracts.
 const SETUP_MS: u64 = 3_000;
 
 /// The simulated quarter-hours.
 #[derive(Clone, Debug)]
-pub(super) struct Clock {
+pub(crate) struct Clock {
     first: u64,
     /// By epoch: the minute at which it starts, counted from the first day's midnight. An hour repeats or is skipped when daylight saving
     /// time changes.
     minutes: Vec<u64>,
     /// The virtual duration of a quarter-hour.
-    pub(super) quarter_ms: u64,
+    pub(crate) quarter_ms: u64,
     /// The number of quarter-hours before the first epoch that are reserved for its bids.
-    pub(super) lead_epochs: u64,
+    pub(crate) lead_epochs: u64,
+    /// The virtual time at which those begin.
+    setup_ms: u64,
 }
 
 impl Clock {
     /// `minutes` has each epoch's minute of the day, and must not be empty.
-    pub(super) fn new(first: u64, mut minutes: Vec<u64>, quarter_ms: u64) -> Self {
+    pub(crate) fn new(first: u64, mut minutes: Vec<u64>, quarter_ms: u64) -> Self {
         let (mut midnight, mut previous) = (0, 0);
         for minute in &mut minutes {
             // Daylight saving time sets the clock back by far less than half a day.
@@ -39,45 +45,55 @@ impl Clock {
             minutes,
             quarter_ms,
             lead_epochs: 1,
+            setup_ms: SETUP_MS,
         }
     }
 
-    pub(super) fn epochs(&self) -> Range<u64> {
+    /// Lets the first epoch start at this virtual time.
+    pub(crate) fn starting_at(self, start_ms: u64) -> Self {
+        Clock {
+            lead_epochs: 0,
+            setup_ms: start_ms,
+            ..self
+        }
+    }
+
+    pub(crate) fn epochs(&self) -> Range<u64> {
         self.first..self.first + self.minutes.len() as u64
     }
 
     /// Returns the epochs between the setup and the period.
-    pub(super) fn lead(&self) -> Range<u64> {
+    pub(crate) fn lead(&self) -> Range<u64> {
         self.first - self.lead_epochs..self.first
     }
 
     /// Returns the virtual time at which an epoch starts.
-    pub(super) fn start_ms(&self, epoch: u64) -> u64 {
-        SETUP_MS + (epoch + self.lead_epochs - self.first) * self.quarter_ms
+    pub(crate) fn start_ms(&self, epoch: u64) -> u64 {
+        self.setup_ms + (epoch + self.lead_epochs - self.first) * self.quarter_ms
     }
 
     /// Returns how long after an epoch's start agents may decide on their batteries. The minute lets them learn of a fill whose gate is
     /// that start.
-    pub(super) fn decision_ms(&self) -> u64 {
+    pub(crate) fn decision_ms(&self) -> u64 {
         self.to_virtual(60_000)
     }
 
     /// Returns the virtual times of the whole period.
-    pub(super) fn span_ms(&self) -> Range<u64> {
+    pub(crate) fn span_ms(&self) -> Range<u64> {
         self.start_ms(self.first)..self.start_ms(self.epochs().end)
     }
 
     /// Returns the nodes' wall-clock time at virtual time 0, chosen so that the ledger's epoch numbers equal the study's. They must
     /// match because the allocation breaks ties by the epoch's number.
-    pub(super) fn origin_ms(&self) -> Option<u64> {
+    pub(crate) fn origin_ms(&self) -> Option<u64> {
         (self.first * self.quarter_ms).checked_sub(self.start_ms(self.first))
     }
 
-    pub(super) fn to_virtual(&self, community_ms: u64) -> u64 {
+    pub(crate) fn to_virtual(&self, community_ms: u64) -> u64 {
         community_ms.saturating_mul(self.quarter_ms) / QUARTER_MS
     }
 
-    pub(super) fn to_community(&self, virtual_ms: u64) -> u64 {
+    pub(crate) fn to_community(&self, virtual_ms: u64) -> u64 {
         virtual_ms * QUARTER_MS / self.quarter_ms
     }
 
@@ -86,7 +102,7 @@ impl Clock {
     }
 
     /// Returns the number of the last day, starting at 1.
-    pub(super) fn days(&self) -> u64 {
+    pub(crate) fn days(&self) -> u64 {
         self.end_minute().div_ceil(DAY_MINUTES)
     }
 
@@ -99,7 +115,7 @@ impl Clock {
     }
 
     /// Returns the virtual time at which the clock first shows this minute.
-    pub(super) fn at(&self, minute: u64) -> Result<u64, String> {
+    pub(crate) fn at(&self, minute: u64) -> Result<u64, String> {
         let mut quarters = self.epochs().zip(&self.minutes);
         if let Some((epoch, start)) = quarters.find(|(_, start)| (**start..**start + 15).contains(&minute)) {
             return Ok(self.start_ms(epoch) + self.to_virtual((minute - start) * 60_000));
@@ -120,8 +136,50 @@ impl Clock {
         }
     }
 
+    /// Converts the length in a step's `field` to virtual time.
+    pub(crate) fn compress(&self, field: &str, text: &str) -> Result<u64, String> {
+        let ms = read_duration(text).map_err(|e| format!("`{field}`: {e}"))?;
+        if ms > self.days() * DAY_MS || self.to_virtual(ms) == 0 {
+            return Err(format!(
+                "`{field}` is `{text}`; expected `1s` to `{}h` on the clock of the day",
+                24 * self.days()
+            ));
+        }
+        Ok(self.to_virtual(ms))
+    }
+
+    /// Converts a step's `at` and `for` to virtual time. Also returns the last virtual time that it names.
+    pub(crate) fn to_virtual_step(&self, step: &Step) -> Result<(Step, u64), String> {
+        let (from, until) = read_times(&step.at.0).map_err(|e| format!("`at`: {e}"))?;
+        let time = |minute| self.at(minute).map_err(|e| format!("`at`: {e}"));
+
+        let at_ms = time(from)?;
+        let lasts_ms = match (until, &step.lasts) {
+            (Some(_), Some(_)) => return Err("both `at` and `for` give the end; remove one".into()),
+            (Some(until), None) => Some(time(until)?.saturating_sub(at_ms)),
+            (None, Some(lasts)) => Some(self.compress("for", &lasts.0)?),
+            (None, None) => None,
+        };
+
+        let end_ms = at_ms + lasts_ms.unwrap_or(0);
+        if end_ms > self.span_ms().end {
+            return Err(format!(
+                "`{}` ends after the simulated hours; expected it to end by {}",
+                step.name,
+                self.format(self.end_minute())
+            ));
+        }
+
+        let step = Step {
+            at: DurationText(duration(at_ms)),
+            lasts: lasts_ms.map(|ms| DurationText(duration(ms))),
+            ..step.clone()
+        };
+        Ok((step, end_ms))
+    }
+
     /// Returns the quarter-hours between two minutes.
-    pub(super) fn between(&self, from: u64, until: u64) -> Result<Self, String> {
+    pub(crate) fn between(&self, from: u64, until: u64) -> Result<Self, String> {
         if !(from.is_multiple_of(15) && until.is_multiple_of(15)) {
             return Err("expected whole quarter-hours, such as \"10:00 to 16:15\"".into());
         }
@@ -145,7 +203,7 @@ impl Clock {
     }
 
     /// Returns what the community's clock shows at a virtual time, from the first epoch on.
-    pub(super) fn time_of_day(&self, virtual_ms: u64) -> String {
+    pub(crate) fn time_of_day(&self, virtual_ms: u64) -> String {
         let elapsed = self.to_community(virtual_ms.saturating_sub(self.span_ms().start)) / 60_000;
         let index = usize::try_from(elapsed / 15).unwrap_or(usize::MAX);
         let minute = match self.minutes.get(index) {
@@ -165,7 +223,7 @@ fn time(minute: u64) -> String {
 }
 
 /// Reads `12:00` or `day 2 12:00` as minutes since the first day's midnight. Without a day, it is that of the minute `after`.
-pub(super) fn read_time(words: &[&str], after: u64) -> Option<u64> {
+pub(crate) fn read_time(words: &[&str], after: u64) -> Option<u64> {
     let (day, word) = match words {
         [word] => (after / DAY_MINUTES, word),
         ["day", day, word] => (u64::from(day.parse::<u16>().ok()?.checked_sub(1)?), word),
@@ -184,7 +242,7 @@ pub(super) fn read_time(words: &[&str], after: u64) -> Option<u64> {
 }
 
 /// Reads a time, or a range such as `12:00 to 15:00` or `22:00 to day 2 06:00`; see [`read_time`].
-pub(super) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
+pub(crate) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let parsed = match words.split(|word| *word == "to").collect::<Vec<_>>()[..] {
         [at] => read_time(at, 0).map(|at| (at, None)),
@@ -197,13 +255,33 @@ pub(super) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
         )),
         Some(parsed) => Ok(parsed),
         None => Err(format!(
-            "invalid time `{text}`; expected the community's clock, such as \"12:00\" or \"12:00 to 15:00\""
+            "invalid time `{text}`; expected a time of day, such as \"12:00\" or \"12:00 to 15:00\""
         )),
     }
 }
 
+/// Whether a time is meant for a clock, and is no virtual time such as `5s`.
+pub(crate) fn is_time_of_day(text: &str) -> bool {
+    text.contains(':')
+}
+
+/// Reads a date without a time.
+pub(crate) fn read_day(text: &str) -> Result<Date, String> {
+    (text.parse().ok().filter(|_| text.len() == 10))
+        .ok_or_else(|| format!("invalid day `{text}`; expected a date such as 2016-06-09"))
+}
+
+/// Like [`read_day`], for a TOML date or string.
+pub(crate) fn read_day_value(value: &toml::Value) -> Result<Date, String> {
+    match value {
+        toml::Value::String(text) => read_day(text),
+        toml::Value::Datetime(date) => read_day(&date.to_string()),
+        other => read_day(&other.to_string()),
+    }
+}
+
 /// Reads a grace period as a number of quarter-hours.
-pub(super) fn read_grace(text: &str) -> Result<u64, String> {
+pub(crate) fn read_grace(text: &str) -> Result<u64, String> {
     match read_duration(text) {
         Ok(ms) if ms.is_multiple_of(QUARTER_MS) && ms <= 96 * QUARTER_MS => Ok(ms / QUARTER_MS),
         _ => Err(format!(
@@ -213,7 +291,7 @@ pub(super) fn read_grace(text: &str) -> Result<u64, String> {
 }
 
 /// Formats a grace period as [`read_grace`] reads it.
-pub(super) fn grace(epochs: u64) -> String {
+pub(crate) fn grace(epochs: u64) -> String {
     match epochs > 0 && epochs.is_multiple_of(4) {
         true => format!("{}h", epochs / 4),
         false => format!("{}m", epochs * 15),
