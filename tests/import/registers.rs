@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::{FIRST, Node, table, write};
 use crate::common::cluster::SOON;
+use crate::common::copy;
 
 const REPLACE: [&str; 4] = ["--meter", "m", "--replace-label", "virtual_2"];
 const REPLACE_DRAWN: [&str; 4] = ["--meter", "m", "--replace-label", "drawn"];
@@ -197,6 +198,32 @@ fn a_forwarder_books_only_what_an_import_has_left_of_a_gap() {
         assert_eq!(node.forward(label, &[]), Some(code));
         assert_eq!(node.drawn(), LOGGED);
     }
+}
+
+#[test]
+fn a_forwarder_resends_what_a_plain_copy_lacks_and_keeps_a_correction() {
+    let mut node = Node::start();
+    assert_eq!(node.forward("drawn", &[(0, 1_000), (1, 1_100)]), Some(0));
+    node.0.kill9(1);
+    copy(&node.0.path("data"), &node.0.path("copy"));
+    node.0.restart(1);
+    assert_eq!(node.forward("drawn", &[(2, 1_300), (3, 1_600)]), Some(0));
+
+    // The first time it has a new total, which must not hide the loss. The second time it has nothing to deliver.
+    for readings in [&[(4, 2_000)][..], &[]] {
+        node.0.kill9(1);
+        std::fs::remove_dir_all(node.0.path("data")).expect("the folder");
+        copy(&node.0.path("copy"), &node.0.path("data"));
+        node.0.restart(1);
+        assert_eq!(node.drawn(), [100, 0, 0, 0]);
+
+        assert_eq!(node.forward("drawn", readings), Some(0));
+        assert_eq!(node.drawn(), [100, 200, 300, 400]);
+    }
+
+    node.command(&format!("book m --drawn 0Wh --at {}", FIRST + 3));
+    assert_eq!(node.forward("drawn", &[]), Some(0));
+    assert_eq!(node.drawn(), [100, 200, 300, 0]);
 }
 
 #[test]

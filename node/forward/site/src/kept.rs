@@ -49,6 +49,14 @@ impl Kept {
         })
     }
 
+    /// The last epoch with a total that the ledger should have.
+    pub(crate) fn newest_delivered(&self) -> Option<i64> {
+        self.pages.iter().rev().find_map(|(first, page)| {
+            let slot = (0..SLOTS).rfind(|slot| page.get(*slot).is_some() && !page.is_missing(*slot))?;
+            first.checked_add_unsigned(slot as u64)
+        })
+    }
+
     /// Keeps a total that has just been delivered.
     pub(crate) fn insert(&mut self, epoch: i64, total: Total, now_ms: i64) {
         let (first, slot) = locate(epoch);

@@ -51,6 +51,16 @@ impl Site {
         Some(limits.fold(first, i64::max))
     }
 
+    /// The last epoch in which the ledger should have a total of this register.
+    pub fn newest_delivered(&self, register: usize) -> Option<i64> {
+        self.registers[register].kept.newest_delivered()
+    }
+
+    /// Whether a meter's statements show that the ledger never had a register's total. A corrected or cleared one leaves statements.
+    pub fn is_absent(&self, register: usize, statements: &[(String, i64)]) -> bool {
+        stored(statements, &self.definition(register).label).is_none()
+    }
+
     /// Compares a register's kept totals in these epochs with its meter's journals, and notes those that the ledger may lack.
     pub fn find_missing(&mut self, register: usize, epochs: Range<i64>, journals: &Journals) {
         let kept = &self.registers[register].kept;

@@ -1,6 +1,6 @@
 //! Notices that the ledger is no longer the one that got the earlier totals, and finds those that a recovery has lost.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gridseal_client::Error;
 use ledger::Digest;
@@ -10,6 +10,10 @@ use site::{LedgerId, Site};
 use super::Courier;
 use super::bulk::{BulkReader, epochs_at_once};
 use crate::clock::show;
+
+/// The number of different epochs in which the registers' newest totals are looked for. Older ones belong to registers that have been
+/// silent while the others went on, so a rollback that loses them shows in the newer ones too.
+const MAX_PROBED_EPOCHS: usize = 8;
 
 /// How far the kept totals have been compared with a ledger. After a network failure, the comparison continues there.
 #[derive(Clone, Copy)]
@@ -23,9 +27,6 @@ impl Courier<'_> {
     pub(super) async fn follow_ledger(&mut self, status: &Status) -> Result<(), Error> {
         let current = identify(status)?;
         let known = self.recorder.lock().site().ledger();
-        if known == Some(current) {
-            return Ok(());
-        }
 
         // An earlier release didn't note the ledger, so any recovery may have come after its deliveries.
         let earlier = known.unwrap_or(LedgerId {
@@ -42,8 +43,13 @@ impl Courier<'_> {
                     Digest(current.cluster)
                 ),
             );
-        } else if earlier.generation != current.generation {
+        } else if earlier.generation != current.generation
+            || self.comparison.is_some()
+            || self.has_lost_newest().await?
+        {
             self.compare_kept(current).await?;
+        } else if known.is_some() {
+            return Ok(());
         }
 
         // The reasons for which totals were held belong to the earlier ledger.
@@ -51,6 +57,28 @@ impl Courier<'_> {
         self.comparison = None;
         self.recorder.lock().set_ledger(current);
         Ok(())
+    }
+
+    /// Whether the ledger lacks a register's newest delivered total. A plain copy that was put back keeps its generation, so only this
+    /// reveals it. It has to precede each delivery, which would make another total the newest.
+    async fn has_lost_newest(&self) -> Result<bool, Error> {
+        let newest = newest_delivered(self.recorder.lock().site());
+        let mut reader = BulkReader::new(self.client, self.node);
+
+        for (epoch, registers) in newest.into_iter().rev().take(MAX_PROBED_EPOCHS) {
+            let meters = BTreeSet::from_iter(registers.values().cloned());
+            let journals = reader.read(&meters, &[epoch]).await?;
+
+            // A journal that can't be read proves nothing.
+            let recorder = self.recorder.lock();
+            for (register, meter) in &registers {
+                let statements = journals.get(meter).and_then(|own| own.get(&epoch));
+                if statements.is_some_and(|statements| recorder.site().is_absent(*register, statements)) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Notes the kept totals that the ledger lacks. Those that can't be read in bulk count as missing, so that their delivery reads
@@ -134,6 +162,18 @@ fn identify(status: &Status) -> Result<LedgerId, Error> {
 
 fn kept_since(site: &Site) -> Option<String> {
     Some(show(site.kept_from()? * site.epoch_ms()))
+}
+
+/// The registers and their meters, by the epoch of their newest delivered total.
+fn newest_delivered(site: &Site) -> BTreeMap<i64, BTreeMap<usize, String>> {
+    let mut by_epoch = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for register in 0..site.register_count() {
+        if let Some(epoch) = site.newest_delivered(register) {
+            let meter = site.definition(register).meter.clone();
+            by_epoch.entry(epoch).or_default().insert(register, meter);
+        }
+    }
+    by_epoch
 }
 
 fn all_meters(site: &Site) -> BTreeSet<String> {

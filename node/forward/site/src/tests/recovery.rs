@@ -100,6 +100,22 @@ fn lost_totals_count_as_missing_until_they_are_sent_again() {
 }
 
 #[test]
+fn the_newest_delivered_total_is_absent_only_without_any_statement() {
+    let mut rig = Rig::new();
+    rig.run(0..=3);
+    assert_eq!(rig.site.newest_delivered(0), Some(FIRST + 2));
+
+    rig.set(FIRST + 2, LABEL, 0);
+    assert!(!rig.site.is_absent(0, &rig.ledger[&(FIRST + 2)]));
+    assert!(rig.site.is_absent(0, &[("logger".to_owned(), 100)]));
+
+    // A total that waits to be sent again must not start another comparison.
+    rig.ledger.remove(&(FIRST + 2));
+    rig.compare_kept();
+    assert_eq!(rig.site.newest_delivered(0), Some(FIRST + 1));
+}
+
+#[test]
 fn a_lost_retraction_is_sent_again() {
     let mut rig = Rig::new();
     rig.run(0..=2);
