@@ -51,7 +51,15 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
             assert_eq!(node.billed(heading, 4), json!(["0.000", "0.000", true]));
 
             let (_, notes) = node.import(&options, &[&right]);
-            assert!(!notes.contains("--clear"), "{notes}");
+            assert!(
+                !notes.contains("--clear") && !notes.contains("set corrected"),
+                "{notes}"
+            );
+            if heading == "Einspeisung" {
+                // The other direction may have a file of its own, so it stays cleared until the user says otherwise.
+                assert_eq!(node.billed(heading, 3), json!(["2.001", "0.000", true]));
+                node.import(&[&options[..], &["--replace-label", heading]].concat(), &[&right]);
+            }
             assert_eq!(
                 node.billed(heading, 3),
                 json!(["2.001", "0.000", false]),
@@ -60,6 +68,20 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
             assert_eq!(node.billed(heading, 4), json!(["2.001", "0.000", true]));
         }
     }
+}
+
+#[test]
+fn one_registers_file_leaves_the_other_cleared() {
+    let node = Node::start();
+    let options = ["--seal", "--meter", "m"];
+    let [high, low] = ["Bezug HT (kWh)", "Bezug NT (kWh)"].map(|heading| table(heading, &["1,000", "0,000"]));
+    node.import(&options, &[&high, &low]);
+    node.clear("m");
+
+    node.import(&options, &[&high]);
+    assert_eq!(node.billed("m", 2), json!(["1.000", "0.000", true]));
+    node.import(&options, &[&low]);
+    assert_eq!(node.billed("m", 2), json!(["2.000", "0.000", false]));
 }
 
 #[test]

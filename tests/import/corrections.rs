@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{DAY, Node, table, write};
+use super::{DAY, FIRST, Node, table, write};
 use crate::common::{Plan, gridseal};
 
 #[test]
@@ -118,6 +118,57 @@ fn a_total_and_its_registers_count_once_in_any_order() {
     }
     assert_eq!(node.import(&["--meter", "twice"], &[&total]).0, [1, 1, 0]);
     assert_eq!(node.metered("twice", 0), [400, 0]);
+}
+
+#[test]
+fn a_file_that_sets_a_correction_back_gets_a_warning_under_any_heading() {
+    let node = Node::start();
+    for (wrong, right) in [("0,900", "0,100"), ("0,000", "0,100"), ("0,900", "0,000")] {
+        for headings in [
+            ["Bezug"; 3],
+            ["Bezug", "Verbrauch", "Bezug"],
+            ["Bezug", "Bezug", "Verbrauch"],
+        ] {
+            let meter = format!("{wrong}-{right}-{}", headings.join("-"));
+            for (step, value) in [wrong, right, wrong].into_iter().enumerate() {
+                let file = table(&format!("{} (kWh)", headings[step]), &["0,500", value]);
+                let (_, notes) = node.import(&["--meter", &meter], &[&file]);
+                let warning = format!("before, at 4 March 2025 00:15 (epoch {}).", FIRST + 1);
+                assert_eq!(notes.contains(&warning), step == 2, "{meter}: {notes}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_known_zero_is_booked_under_its_own_label() {
+    let node = Node::start();
+    node.import(&["--meter", "m"], &[&table("Bezug (kWh)", &["0,000", "0,200"])]);
+    let better = table("Verbrauch (kWh)", &["0,000", "0,300"]);
+    assert_eq!(node.import(&["--meter", "m"], &[&better]).0, [0, 1, 1]);
+
+    let journal = node
+        .0
+        .ok(1, "balancing.journal", &json!({"assetId": "m", "epoch": FIRST}));
+    assert!(journal.to_string().contains("Verbrauch"), "{journal}");
+}
+
+#[test]
+fn a_net_file_names_the_other_directions_value_that_it_keeps() {
+    let node = Node::start();
+    node.set("m", "feed-in", -700);
+    let net = table("Verbrauch (kWh)", &["1,000", "-0,200", "0,300"]);
+    for _ in 0..2 {
+        let (_, notes) = node.import(&["--meter", "m"], &[&net]);
+        assert!(
+            notes.contains("\"feed-in\" in the ledger, 1 value (700 Wh): kept"),
+            "{notes}"
+        );
+        assert_eq!(node.metered("m", 0), [1000, 700]);
+    }
+
+    node.import(&["--meter", "m", "--replace-label", "feed-in"], &[&net]);
+    assert_eq!(node.metered("m", 0), [1000, 0]);
 }
 
 #[test]

@@ -139,6 +139,7 @@ pub(super) async fn run(
         overruled
             .lines(files.paths)
             .chain(planner.take_lines())
+            .chain(planner.set_back.take_warnings(&files.clock))
             .for_each(|line| text::note(&line));
         let sent = match seal {
             true => sender.book_and_seal(&window, &changes, &lookup.up_to_date).await,

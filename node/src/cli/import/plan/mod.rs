@@ -1,19 +1,22 @@
 //! Decides which totals to send, given what the ledger already has. No effects.
 
+mod corrections;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
 use ledger::model::flow::Flow;
-use meters::overlap::{Amount, Channel, Fate, Verdict, compare, precedence};
+use meters::overlap::{Amount, Channel, Comparison, Fate, Verdict, compare, precedence};
 
+use self::corrections::{SetBack, last_amount, sets_back};
+pub(super) use self::corrections::{keep_corrections, keep_unseen};
 use super::super::table::thousands;
 use super::lookup::{Stored, Total};
 use super::window::{Entry, Window};
 use super::{advice, registers};
 
-/// Labels that the summary names one by one.
+/// Labels or meters that the summary names one by one.
 const NAMED: usize = 20;
 
 // What to do where the ledger has other values than the files.
@@ -77,6 +80,7 @@ pub(super) struct Planner<'a> {
     /// The meters that had other values than the files, or values under other labels.
     differing: BTreeSet<Arc<str>>,
     pub(super) late_meters: advice::LateMeters,
+    pub(super) set_back: SetBack,
     pub(super) new: u64,
     pub(super) changed: u64,
     pub(super) known: u64,
@@ -99,6 +103,7 @@ impl<'a> Planner<'a> {
             forwarded: BTreeSet::new(),
             differing: BTreeSet::new(),
             late_meters: advice::LateMeters::default(),
+            set_back: SetBack::default(),
             new: 0,
             changed: 0,
             known: 0,
@@ -116,9 +121,14 @@ impl<'a> Planner<'a> {
     ) -> Result<(), Question> {
         let start = changes.len();
         let mut confirmed = self.plan_values(window, cell, stored, changes)?;
-        confirmed.extend(cleared_beside_measured(window, cell, stored));
+        self.confirm_cleared(window, cell, stored, &mut confirmed);
+
+        let meter = &window.meters[cell[0].meter];
+        if !stored.totals.is_empty() && sets_back(window, &changes[start..], stored, &self.channels) {
+            self.set_back.add(meter, cell[0].epoch);
+        }
         if self.differs(window, cell, stored, &changes[start..]) {
-            self.differing.insert(Arc::clone(&window.meters[cell[0].meter]));
+            self.differing.insert(Arc::clone(meter));
         }
 
         if self.marks_flows {
@@ -140,6 +150,24 @@ impl<'a> Planner<'a> {
             flow: None,
         }));
         Ok(())
+    }
+
+    /// Decides which cleared totals under other labels are among the `confirmed` places: those that a measured value could replace.
+    /// Otherwise a new heading would leave the epoch estimated for ever, or one register's file would declare another to be 0.
+    fn confirm_cleared(&self, window: &Window, cell: &[Entry], stored: &Stored, confirmed: &mut Vec<usize>) {
+        for (place, total) in stored.totals.iter().enumerate() {
+            if !stored.is_cleared(total) || has_label(window, cell, &total.label) {
+                continue;
+            }
+
+            let cleared = last_amount(total, &self.channels);
+            let is_named = self.conflicts.replace_label.contains(&total.label);
+            let mut values = cell.iter().zip(window.amounts(cell));
+            confirmed.retain(|other| *other != place);
+            if values.any(|(entry, amount)| !entry.estimated && (is_named || amount.overlaps(&cleared))) {
+                confirmed.push(place);
+            }
+        }
     }
 
     /// Whether a total that may come from a wrong import is changed, or has energy under a label that the files lack here.
@@ -232,6 +260,8 @@ impl<'a> Planner<'a> {
             taken.map(|((entry, amount), _)| (entry, *amount)).unzip();
         self.ignored += (yields.len() - cell.len()) as u64;
         let mut comparison = compare(&known, &new);
+        keep_opposed(&known, &new, &mut comparison);
+
         let may_replace = |total: &Total| self.conflicts.replace_label.contains(&total.label);
         if self.is_flow_given {
             let is_overwritten =
@@ -292,14 +322,15 @@ impl<'a> Planner<'a> {
                 }
                 Verdict::Known | Verdict::Correction => &mut self.changed,
             } += 1;
-            if verdict != Verdict::Known {
-                let known = totals
-                    .iter()
-                    .find(|total| total.label == *window.channel(entry).label);
+
+            let own = totals
+                .iter()
+                .find(|total| total.label == *window.channel(entry).label);
+            if verdict != Verdict::Known || needs_own_zero(entry, own, stored) {
                 changes.push(Change {
                     entry,
                     clear: None,
-                    old: known.map_or(0, |total| total.drawn),
+                    old: own.map_or(0, |total| total.drawn),
                     flow: None,
                 });
             }
@@ -342,72 +373,35 @@ fn has_label(window: &Window, cell: &[Entry], label: &str) -> bool {
     cell.iter().any(|entry| *window.channel(entry).label == *label)
 }
 
-/// The places of the cleared totals under other labels than the cell's, if it has a measured value. Unless that confirms them, a wrong
-/// label would leave the epoch estimated for ever.
-fn cleared_beside_measured(window: &Window, cell: &[Entry], stored: &Stored) -> Vec<usize> {
-    if cell.iter().all(|entry| entry.estimated) {
-        return Vec::new();
-    }
-    let is_beside = |total: &Total| stored.is_cleared(total) && !has_label(window, cell, &total.label);
-    (0..stored.totals.len())
-        .filter(|place| is_beside(&stored.totals[*place]))
-        .collect()
+/// Whether a known 0 is booked all the same. A bill expects a value under each label that has energy, and another label's 0 doesn't
+/// show which register it belongs to.
+fn needs_own_zero(entry: &Entry, own: Option<&Total>, stored: &Stored) -> bool {
+    // Beside a live source's values, the ledger would refuse it, or the forwarder would hold its totals.
+    let is_live = |total: &Total| registers::is_forwarded(total) || registers::is_their_label(&total.label);
+    entry.drawn == 0 && !entry.estimated && own.is_none() && !stored.totals.iter().any(is_live)
 }
 
-/// Refuses changes of one meter and epoch that would bring back a value that has been corrected.
-pub(super) fn keep_corrections(
-    window: &Window,
-    changes: &[Change<'_>],
-    stored: &Stored,
-) -> Result<(), Question> {
-    let values = changes.iter().filter(|change| change.clear.is_none());
-    // A measured value may happen to equal an earlier estimate.
-    let undoing = values
-        .map(|change| change.entry)
-        .filter(|entry| entry.estimated || !stored.estimates.any())
-        .find(|entry| {
-            let label = &*window.channel(entry).label;
-            stored
-                .totals
-                .iter()
-                .any(|total| total.label == label && total.has_replaced(entry.drawn))
-        });
-    match undoing {
-        None => Ok(()),
-        Some(entry) => Err(Question {
-            what: format!(
-                "a correction, which the community's `files` would set back to {} Wh",
-                entry.drawn.abs()
-            ),
-            options: "Name the files to import, or make the file with the correction the last of `files`"
-                .to_owned(),
-        }),
+/// Adds the fates of the totals in the other direction that stay beside a net value, although that covers both directions.
+fn keep_opposed(known: &[Amount], new: &[Amount], comparison: &mut Comparison) {
+    let [net] = new else { return };
+    let measures = |flow| net.channel.measures(net.drawn, flow);
+    if !measures(meters::Flow::Drawn) || !measures(meters::Flow::FedIn) || net.channel.is_separate {
+        return;
     }
-}
 
-/// Refuses to drop a value that the ledger has never seen, only because another file's name sorts later.
-pub(super) fn keep_unseen(
-    window: &Window,
-    cell: &Entry,
-    stored: &Stored,
-    paths: &[PathBuf],
-) -> Result<(), Question> {
-    let unseen = window
-        .lost_by_name(cell)
-        .find(|(lost, _)| !stored.has_seen(&window.channel(lost).label, lost.drawn));
-    let Some((lost, winner)) = unseen else {
-        return Ok(());
-    };
-    let [loser, winner] = [window.file(lost), *winner].map(|file| paths[file].display());
-    Err(Question {
-        what: format!(
-            "{} Wh in {loser}, but another value in {winner}",
-            lost.drawn.abs()
-        ),
-        options:
-            "Add the right file as the last entry of `files`, remove the other, or name the file to import"
-                .to_owned(),
-    })
+    // Two registers may add up to the net value, apart from their rounding.
+    let sum: i64 = known.iter().map(|amount| amount.drawn).sum();
+    if comparison.verdicts[0] == Verdict::Known && sum.abs_diff(net.drawn) <= known.len() as u64 {
+        return;
+    }
+
+    for (place, amount) in known.iter().enumerate() {
+        let is_opposed = amount.drawn != 0 && amount.drawn.signum() != net.drawn.signum();
+        let has_fate = comparison.fates.iter().any(|(other, _)| *other == place);
+        if is_opposed && !has_fate && !amount.channel.is_separate && !amount.has_label_of(net) {
+            comparison.fates.push((place, Fate::Kept));
+        }
+    }
 }
 
 /// Whether booking an amount would overwrite energy of the other direction. The same energy with the other sign corrects a wrong
