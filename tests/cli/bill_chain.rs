@@ -136,6 +136,55 @@ fn the_advised_bills_settle_old_corrections_and_gaps() {
 }
 
 #[test]
+fn energy_that_moves_between_sellers_of_equal_price_is_a_difference() {
+    let cluster = &Plan::nodes(1).start();
+    let mut ann = Buyer::new(cluster, "ann");
+    let terms = json!({"contractId": "spare", "assetId": "roof", "partnerId": "ann", "direction": "to", "delivery": "matched",
+        "energy": 9000, "price": 1_000_000, "valid_from": FIRST, "valid_until": FIRST, "priority": "last"});
+    cluster.ok(1, "contract.add", &terms);
+    book(cluster, "roof", FIRST, -500);
+    seal(cluster);
+    for epoch in 0..2 {
+        ann.send(epoch, epoch);
+    }
+
+    book(cluster, "weir", FIRST, -500);
+    seal(cluster);
+    let warnings = ann.send(2, 2);
+    assert_warns(
+        &warnings,
+        &["changed by 0.00 (0.50 for purchases from `roof`, -0.50 for purchases from `weir`)"],
+    );
+    ann.obey(&warnings);
+    assert_eq!(ann.paid, 300);
+}
+
+#[test]
+fn a_complete_bill_refunds_no_cleared_values_of_the_previous_period() {
+    let cluster = &Plan::nodes(1).start();
+    let mut ann = Buyer::new(cluster, "ann");
+    ann.send(0, 1);
+    says(
+        cluster,
+        &format!("import --clear ann --from {FIRST} --to {FIRST} --seal"),
+        0,
+        "",
+    );
+
+    let next = format!("{} --complete --since sent --out sent/next", ann.command(2, 3));
+    says(
+        cluster,
+        &next,
+        1,
+        "in the corrected period, the PPA `ann` rests on cleared",
+    );
+
+    ann.correct(0, 2000);
+    assert_warns(&ann.pay(&next), &[]);
+    assert_eq!(ann.paid, 500);
+}
+
+#[test]
 fn a_double_charge_is_named_with_its_amount() {
     let cluster = &Plan::nodes(1).start();
     // A wrong bill after a correction of 2.00 has been billed, and how much it charges again.

@@ -182,7 +182,7 @@ fn a_complete_bill_may_have_estimates_but_nothing_missing_cleared_or_waiting() {
 
     book(cluster, "mill", [3], 2);
     assert_says(run(cluster, &format!("import --clear weir {PERIOD}")), 0, &[]);
-    complete(1, "cleared meter values of `weir` in 4 epoch");
+    complete(1, "cleared meter values of `weir` (labelled `meter`) in 4 epoch");
 
     book(cluster, "weir", 0..4, -3);
     add(
@@ -287,6 +287,72 @@ fn energy_that_returns_to_a_cap_is_delivered_by_the_advised_seal() {
         obey(cluster, &bill(cluster, "2.00"));
         assert_eq!(bill(cluster, "6.00"), "");
     }
+}
+
+#[test]
+fn a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
+    let seal_in_order = |cluster: &Cluster, epochs: &[u64]| {
+        for epoch in epochs {
+            cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": FIRST + epoch}));
+        }
+    };
+    // The seller's kWh in each epoch, the order of sealing, and whether that is wrong. The cap is 5 kWh.
+    for (kwh, order, is_wrong) in [
+        ([3, 3, 3, 3], [0, 1, 2, 3], false),
+        ([0, 0, 3, 3], [2, 3, 0, 1], false),
+        ([1, 1, 3, 3], [1, 0, 2, 3], false),
+        ([3, 3, 3, 3], [2, 3, 0, 1], true),
+        ([0, 0, 3, 3], [0, 1, 3, 2], true),
+    ] {
+        let cluster = &Plan::nodes(1).start();
+        let terms = |id| json!({"contractId": id, "delivery": "as_available", "energy_total": 5000});
+        add(cluster, "weir", "mill", terms("sun"));
+        for (epoch, kwh) in (0..).zip(kwh) {
+            book(cluster, "weir", [epoch], -kwh);
+        }
+        seal_in_order(cluster, &order);
+
+        if is_wrong {
+            // Both the epoch that lost energy and the one that got it are billed wrongly.
+            for epoch in [FIRST + order[2], FIRST + 3] {
+                let line = format!("bill mill --at {epoch} --wait --complete");
+                assert_says(run(cluster, &line), 1, &["later epochs got energy"]);
+            }
+            obey(cluster, &bill(cluster, "5.00"));
+            add(cluster, "weir", "mill", terms("anew"));
+            seal(cluster);
+        }
+        assert_eq!(codes(cluster, "mill"), "cap_used_up", "{kwh:?} {order:?}");
+    }
+}
+
+#[test]
+fn a_register_that_has_ended_is_named_until_it_has_zeros() {
+    let cluster = &Plan::nodes(1).start();
+    let book_night = |epochs: std::ops::Range<u64>, drawn| {
+        let value = |epoch| json!({"meterId": "mill", "epoch": epoch, "drawn": drawn, "label": "night"});
+        cluster.ok(1, "balancing.setSettlements", &epochs.map(value).collect());
+    };
+    add(cluster, "weir", "mill", json!({}));
+    book(cluster, "weir", 0..4, -9);
+    book(cluster, "mill", 0..4, 1);
+    assert_eq!(codes(cluster, "mill"), "");
+
+    // The first label stands in for the other, unless both had energy side by side.
+    for (drawn, expected) in [(0, ""), (1000, "missing_values")] {
+        let earlier = json!({"meterId": "mill", "epoch": FIRST - 1, "drawn": drawn, "label": "meter"});
+        cluster.ok(1, "balancing.setSettlement", &earlier);
+        book_night(FIRST - 1..FIRST, 500);
+        assert_eq!(codes(cluster, "mill"), expected);
+    }
+    assert!(
+        diagnosis(cluster, "weir")
+            .to_string()
+            .contains("`mill` (labelled `night`) in 4 epoch")
+    );
+
+    book_night(FIRST..FIRST + 4, 0);
+    assert_eq!(codes(cluster, "mill"), "");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 
+use super::amounts::Amounts;
 use server::bill::MOST_EPOCHS;
 
 /// A state of the ledger. A later one is greater.
@@ -14,11 +15,10 @@ pub(super) struct Version {
 }
 
 /// What a period cost at some time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Cost {
     pub(super) version: Version,
-    /// In millionths of the currency, like all amounts here.
-    pub(super) amount: i128,
+    pub(super) amounts: Amounts,
 }
 
 /// What a bill charges for one period: its cost, or the change since an earlier cost.
@@ -42,10 +42,10 @@ impl SentBill {
         let mut stated = other
             .charges
             .iter()
-            .filter(|charge| charge.since != Some(charge.cost));
+            .filter(|charge| charge.since.as_ref() != Some(&charge.cost));
         stated.any(|earlier| {
             let mut own = self.charges.iter();
-            own.any(|charge| charge.epochs == earlier.epochs && charge.since == Some(earlier.cost))
+            own.any(|charge| charge.epochs == earlier.epochs && charge.since.as_ref() == Some(&earlier.cost))
         })
     }
 }
@@ -89,12 +89,12 @@ pub(super) struct Part {
     pub(super) coverage: Coverage,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) enum Coverage {
     /// A billed period, with its cost on the newest bill, and the sum that all bills charged for it.
     Billed {
-        stated: i128,
-        charged: i128,
+        stated: Amounts,
+        charged: Amounts,
     },
     Gap,
     /// Epochs that a further period covers too.
@@ -102,27 +102,27 @@ pub(super) enum Coverage {
 }
 
 /// By how much the bills differ from what a part costs.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) struct Difference {
     /// What another bill would charge.
-    pub(super) unbilled: i128,
+    pub(super) unbilled: Amounts,
     /// What was charged twice. No bill can take that back.
-    pub(super) repeated: i128,
+    pub(super) repeated: Amounts,
 }
 
 impl Part {
-    pub(super) fn difference(&self, cost: i128) -> Difference {
-        match self.coverage {
+    pub(super) fn difference(&self, cost: Amounts) -> Difference {
+        match &self.coverage {
             Coverage::Billed { stated, charged } => Difference {
-                unbilled: cost - stated,
+                unbilled: &cost - stated,
                 repeated: charged - stated,
             },
             Coverage::Gap => Difference {
                 unbilled: cost,
-                repeated: 0,
+                repeated: Amounts::default(),
             },
             Coverage::Overlap => Difference {
-                unbilled: 0,
+                unbilled: Amounts::default(),
                 repeated: cost,
             },
         }
@@ -164,30 +164,49 @@ pub(super) fn parts(bills: &[SentBill]) -> Vec<Part> {
 }
 
 fn total(mut charges: Vec<&Charge>) -> Coverage {
-    charges.sort_by_key(|charge| (charge.cost, charge.since));
+    charges.sort_by_key(|charge| (&charge.cost, &charge.since));
 
     let mut known = BTreeSet::new();
-    let mut stated = 0;
-    let mut charged = 0;
+    let mut stated = Amounts::default();
+    let mut charged = Amounts::default();
     for charge in charges {
-        if let Some(since) = charge.since {
+        if let Some(since) = &charge.since {
             // A bill that isn't at hand is taken to have brought the period up to date.
             if known.insert(since) {
-                charged += since.amount - stated;
+                charged += &(&since.amounts - &stated);
             }
-            charged -= since.amount;
+            charged -= &since.amounts;
         }
 
-        known.insert(charge.cost);
-        stated = charge.cost.amount;
-        charged += stated;
+        known.insert(&charge.cost);
+        stated.clone_from(&charge.cost.amounts);
+        charged += &stated;
     }
     Coverage::Billed { stated, charged }
 }
 
 #[cfg(test)]
 mod tests {
+    use server::bill::Account;
+
     use super::*;
+
+    fn account(counterparty: &str, buys: bool) -> Account {
+        Account {
+            counterparty: counterparty.parse().expect("an id"),
+            buys,
+        }
+    }
+
+    /// The asset resells at cost, so its total never changes.
+    fn amounts(cost: i128) -> Amounts {
+        BTreeMap::from([(account("east", true), cost), (account("west", false), -cost)]).into()
+    }
+
+    fn east(all: &Amounts) -> i128 {
+        assert_eq!(all.total(), 0);
+        all.by_account().values().next().copied().unwrap_or(0)
+    }
 
     /// A ledger with a cost for each epoch, and the bills that were sent of it.
     #[derive(Clone)]
@@ -207,7 +226,7 @@ mod tests {
                 epochs: epochs.clone(),
                 cost: Cost {
                     version: self.version,
-                    amount: self.cost(epochs),
+                    amounts: amounts(self.cost(epochs)),
                 },
                 since,
             };
@@ -239,8 +258,9 @@ mod tests {
             let charges = || self.sent.iter().flat_map(|bill| &bill.charges);
             let start = charges().map(|charge| charge.epochs.start).min().unwrap_or(0);
             let end = charges().map(|charge| charge.epochs.end).max().unwrap_or(0);
-            let due =
-                charges().map(|charge| charge.cost.amount - charge.since.map_or(0, |since| since.amount));
+            let due = charges().map(|charge| {
+                east(&charge.cost.amounts) - charge.since.as_ref().map_or(0, |since| east(&since.amounts))
+            });
             self.cost(&(start..end)) - due.sum::<i128>()
         }
 
@@ -250,10 +270,10 @@ mod tests {
             let mut repeated = 0;
             let with_copies = [&self.sent[..], &self.sent[..]].concat();
             for part in parts(&with_copies) {
-                let difference = part.difference(self.cost(&part.epochs));
-                unbilled += difference.unbilled;
-                repeated += difference.repeated;
-                if difference.unbilled != 0 {
+                let difference = part.difference(amounts(self.cost(&part.epochs)));
+                unbilled += east(&difference.unbilled);
+                repeated += east(&difference.repeated);
+                if !difference.unbilled.is_zero() {
                     advised.send_from_folder(&part.epochs);
                 }
             }

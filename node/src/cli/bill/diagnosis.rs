@@ -4,6 +4,7 @@ use protocol::request::balancing;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::text;
 use server::bill::Proof;
 use server::client::{ApiRequest, Client, Error};
 
@@ -53,28 +54,61 @@ pub(super) fn why_incomplete(diagnoses: Option<&[Diagnosis]>, last_epoch: u64) -
         "the asset has no PPA in this period, so nothing was checked. If that is intended, use --strict";
 
     let Some(diagnoses) = diagnoses else {
-        return Some("it couldn't be checked");
+        return Some("it couldn't be checked. Repeat the command, or use --strict");
     };
     let Some(first) = diagnoses.first() else {
         return Some(NO_PPA);
     };
     let Some(checked_before) = first.checked_before else {
-        return Some("it wasn't checked, because it isn't for payment or the node runs an older release");
+        return Some(
+            "it wasn't checked, because it isn't for payment or the node runs an older release. Use --strict",
+        );
     };
     if checked_before <= last_epoch {
-        return Some("its period hasn't ended");
+        return Some("its period hasn't ended. End it with --to last, or use --strict");
     }
 
-    // An unknown warning of a newer node counts too.
-    let is_tolerated =
-        |cause: &Cause| [Cause::ESTIMATED_VALUES, Cause::PROPOSED].contains(&cause.code.as_str());
-    let mut causes = diagnoses.iter().flat_map(|diagnosis| &diagnosis.causes);
-    if causes.any(|cause| cause.warning && !is_tolerated(cause)) {
+    if has_obstacle(diagnoses) {
         return Some("the warnings above say what it lacks");
     }
 
     // An offer or a PPA that starts later has a diagnosis too, although no meter was checked for it.
     (!covers_meters(diagnoses)).then_some(NO_PPA)
+}
+
+/// An unknown warning of a newer node counts too.
+fn has_obstacle(diagnoses: &[Diagnosis]) -> bool {
+    let is_tolerated =
+        |cause: &Cause| [Cause::ESTIMATED_VALUES, Cause::PROPOSED].contains(&cause.code.as_str());
+    let mut causes = diagnoses.iter().flat_map(|diagnosis| &diagnosis.causes);
+    causes.any(|cause| cause.warning && !is_tolerated(cause))
+}
+
+/// Prints the warnings about the earlier period whose change a bill charges, and returns why `--complete` refuses that change. The
+/// period needs no active PPA, since the change may be that one was voided.
+pub(super) async fn check_corrected(client: &Client, corrected: &Proof) -> Option<&'static str> {
+    let mut diagnoses = match fetch(client, corrected).await {
+        Ok(diagnoses) => diagnoses,
+        Err(unavailable) => {
+            text::note(&unavailable.line());
+            return Some(
+                "the period that it corrects couldn't be checked. Repeat the command, or use --strict",
+            );
+        }
+    };
+
+    // The earlier bill has had the notes.
+    for diagnosis in &mut diagnoses {
+        diagnosis.causes.retain(|cause| cause.warning);
+        for cause in &mut diagnosis.causes {
+            cause.message.insert_str(0, "in the corrected period, ");
+        }
+    }
+    for line in lines(&diagnoses, corrected) {
+        text::note(&line);
+    }
+
+    has_obstacle(&diagnoses).then_some("the warnings above say what the period that it corrects lacks")
 }
 
 /// The warnings, and then the notes.

@@ -34,7 +34,7 @@ pub(super) async fn warning(
     if let Some(diagnoses) = diagnoses {
         let is_sealed_throughout = proof.sealed_epochs().len() as u64 == proof.period.epochs();
         let explains = |cause: &Cause| match cause.code.as_str() {
-            Cause::DATES | Cause::PROPOSED => false,
+            Cause::DATES | Cause::PROPOSED | Cause::PARTNERS_UNCHECKED | Cause::REGISTERS_UNCHECKED => false,
             // Values are always missing in empty epochs, which must not hide a wrong sign in the others.
             Cause::MISSING_VALUES => is_sealed_throughout,
             _ => true,

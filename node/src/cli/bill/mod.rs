@@ -1,6 +1,7 @@
 //! `gridseal bill`: fetches the proof of an asset's bill, computes the bill from it, and prints or saves it.
 
 mod advice;
+mod amounts;
 mod chain;
 mod diagnosis;
 mod files;
@@ -57,9 +58,9 @@ pub(super) struct Command {
     #[arg(long)]
     strict: bool,
     /// Like --strict, but also fail if a meter value is missing or cleared, the period hasn't ended, a PPA or a change awaits approval,
-    /// or this couldn't be checked. Other estimates pass, and so do offers that you haven't signed, and third parties that your key
-    /// may not read. The bill also passes despite a waiting change that your key can't see: only admins, its signers and those who
-    /// must still approve it can.
+    /// or this couldn't be checked. That includes a period whose change --since adds. Other estimates pass, and so do offers that you
+    /// haven't signed, and PPAs that your key may not read. The bill also passes despite a waiting change that your key can't see:
+    /// only admins, its signers and those who must still approve it can.
     #[arg(long)]
     complete: bool,
     /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous period, and warns of any
@@ -119,11 +120,18 @@ impl Command {
             Err(unavailable) => text::note(&unavailable.line()),
         }
 
+        let corrected = changed_period(&proof)?;
+        let mut why_correction_incomplete = None;
+        if let Some(corrected) = corrected {
+            why_correction_incomplete = diagnosis::check_corrected(&client, corrected).await;
+        }
+
         if self.complete {
-            if let Some(why) = diagnosis::why_incomplete(found, proof.period.last.get()) {
+            let why_incomplete = diagnosis::why_incomplete(found, proof.period.last.get());
+            if let Some(why) = why_incomplete.or(why_correction_incomplete) {
                 return Err(Failure::Refused(format!("--complete refuses this bill: {why}")));
             }
-            self.check_is_unchanged(&client, &proof).await?;
+            self.check_is_unchanged(&client, &proof, corrected).await?;
         }
         if let Some(name) = &self.out {
             let options = files::Options {
@@ -173,9 +181,14 @@ impl Command {
     }
 
     /// The diagnosis is newer than the bill, so it may have seen values that the bill lacks.
-    async fn check_is_unchanged(&self, client: &Client, proof: &Proof) -> Result<(), Failure> {
-        let (newer, _) = self.await_bill(client, None).await?;
-        if newer.statements().ne(proof.statements()) {
+    async fn check_is_unchanged(
+        &self,
+        client: &Client,
+        proof: &Proof,
+        corrected: Option<&Proof>,
+    ) -> Result<(), Failure> {
+        let (newer, _) = self.await_bill(client, corrected).await?;
+        if newer.statements().ne(proof.statements()) || changed_period(&newer)?.is_some() {
             return Err(Failure::Refused(
                 "the bill changed while it was checked; repeat the command".to_owned(),
             ));
@@ -251,6 +264,20 @@ impl Command {
             )),
         }
     }
+}
+
+/// The proof of the other period that a bill corrects, if any of its lines has changed.
+fn changed_period(proof: &Proof) -> Result<Option<&Proof>, Failure> {
+    let Some(Since {
+        earlier,
+        current: Some(current),
+    }) = proof.since.as_deref()
+    else {
+        return Ok(None);
+    };
+
+    let has_changed = current.has_changed_since(earlier).map_err(invalid)?;
+    Ok(has_changed.then_some(current))
 }
 
 pub(super) fn has_future_epochs(proof: &Proof) -> bool {

@@ -4,13 +4,18 @@ use std::path::{Path, PathBuf};
 
 use billing::money::decimal;
 use ledger::Epoch;
+use protocol::id_text::quoted_id;
 
+use super::amounts::Amounts;
 use super::chain::{self, Charge, Coverage, Part, SentBill};
 use super::files;
 use super::sent::{self, Sent};
 use crate::cli::support::program_name::{as_called, quoted};
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Invalid, Period, Proof};
+
+/// The number of counterparties that a warning names.
+const MAX_NAMED: usize = 5;
 
 pub(super) struct Reconciliation<'a> {
     pub(super) sent: &'a Sent,
@@ -77,9 +82,9 @@ impl Reconciliation<'_> {
         period: &Period,
         charges: &[Charge],
         fetch: &impl AsyncFn(Period) -> Result<Proof, Failure>,
-    ) -> Result<i128, Failure> {
+    ) -> Result<Amounts, Failure> {
         if let Some(charge) = charges.iter().find(|charge| charge.epochs == period.range()) {
-            return Ok(charge.cost.amount);
+            return Ok(charge.cost.amounts.clone());
         }
 
         let mut unchecked = u64::MAX;
@@ -104,17 +109,17 @@ impl Reconciliation<'_> {
                     self.connection
                 ));
             }
-            return proof.amount().map_err(invalid);
+            return proof.amounts().map(Amounts::from).map_err(invalid);
         }
     }
 
-    fn report_difference(&self, part: &Part, cost: i128) {
+    fn report_difference(&self, part: &Part, cost: Amounts) {
         let period = self.period(part);
         let subject = self.describe(&period);
         let difference = part.difference(cost);
 
-        if difference.unbilled != 0 {
-            let amount = money(difference.unbilled);
+        if !difference.unbilled.is_zero() {
+            let amount = itemised(&difference.unbilled);
             let finding = match part.coverage {
                 Coverage::Gap => format!("lies between the bills, and amounts to {amount}"),
                 _ => format!("has changed by {amount} since it was billed"),
@@ -129,11 +134,11 @@ impl Reconciliation<'_> {
                 self.command(part)
             ));
         }
-        if difference.repeated != 0 {
+        if !difference.repeated.is_zero() {
             warn(&format!(
                 "{subject} was billed more than once, so the bills' sum is off by {}. No bill can take that back; refund it by hand, \
                  unless you already have",
-                money(difference.repeated)
+                itemised(&difference.repeated)
             ));
         }
     }
@@ -231,6 +236,33 @@ impl Reconciliation<'_> {
 
 fn warn(message: &str) {
     text::note(&as_called(&format!("warning: {message}")));
+}
+
+/// The total, and its parts if it has several.
+fn itemised(amounts: &Amounts) -> String {
+    let total = money(amounts.total());
+    let accounts = amounts.by_account();
+    if accounts.len() == 1 {
+        return total;
+    }
+
+    let mut parts = Vec::new();
+    for (account, amount) in accounts.iter().take(MAX_NAMED) {
+        let trade = if account.buys {
+            "purchases from"
+        } else {
+            "sales to"
+        };
+        parts.push(format!(
+            "{} for {trade} {}",
+            money(*amount),
+            quoted_id(&account.counterparty)
+        ));
+    }
+    if accounts.len() > MAX_NAMED {
+        parts.push(format!("{} more", accounts.len() - MAX_NAMED));
+    }
+    format!("{total} ({})", parts.join(", "))
 }
 
 /// The exact amount, with two decimals if those are enough.

@@ -127,7 +127,7 @@ fn cost(proof: &Proof) -> Result<Cost, Invalid> {
             generation: proof.generation(),
             block: proof.as_of,
         },
-        amount: proof.amount()?,
+        amounts: proof.amounts()?.into(),
     })
 }
 

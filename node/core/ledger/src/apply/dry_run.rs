@@ -163,6 +163,16 @@ impl DryRun {
         Ok(copy.contract_booked(ppa, epoch) > before)
     }
 
+    /// Like [`DryRun::delivers_more`], as if no other epoch had used any of the PPA's lifetime cap.
+    #[doc(hidden)]
+    pub fn delivers_more_if_first(mut self, ppa: &ContractId) -> Result<bool, Refusal> {
+        let number = self.copy.contracts.known(ppa)?;
+        let in_epoch = self.copy.contract_booked(ppa, self.epoch);
+        self.copy.contracts.get_mut(number).contract.balanced = in_epoch;
+
+        self.delivers_more(ppa)
+    }
+
     /// A copy of a sealed epoch that ignores two differences which don't justify a correction; `None` if neither applies.
     ///
     /// - With `restores_caps`: other epochs have used or returned some of a lifetime cap.

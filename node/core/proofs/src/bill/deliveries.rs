@@ -1,16 +1,50 @@
 //! What a proof says about deliveries, for the warnings of `gridseal bill`.
 
-use ledger::ContractId;
+use std::collections::BTreeMap;
+
+use ledger::{AssetId, ContractId};
 
 use super::check::Invalid;
 use super::figures::Figures;
 use super::proof::Proof;
+
+/// All that the billed asset buys from one counterparty, or sells to it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
+pub struct Account {
+    pub counterparty: AssetId,
+    pub buys: bool,
+}
 
 impl Proof {
     /// What its own period costs, in millionths of the currency. This doesn't check the signatures.
     #[doc(hidden)]
     pub fn amount(&self) -> Result<i128, Invalid> {
         Ok(Figures::of(self)?.amount())
+    }
+
+    /// That amount by counterparty and direction.
+    #[doc(hidden)]
+    pub fn amounts(&self) -> Result<BTreeMap<Account, i128>, Invalid> {
+        let figures = Figures::of(self)?;
+        let mut amounts = BTreeMap::new();
+        let mut add = |counterparty, buys, amount: i128| {
+            *amounts.entry(Account { counterparty, buys }).or_default() += amount;
+        };
+
+        for (deal, [_, amount]) in figures.deals {
+            add(deal.counterparty, deal.buys, amount);
+        }
+        for (line, [_, amount]) in figures.markets {
+            add(line.counterparty, line.buys, amount);
+        }
+        Ok(amounts)
+    }
+
+    /// Whether any line of its own period has another energy or amount than in an earlier proof.
+    #[doc(hidden)]
+    pub fn has_changed_since(&self, earlier: &Proof) -> Result<bool, Invalid> {
+        Ok(Figures::of(self)?.minus(&Figures::of(earlier)?) != Figures::default())
     }
 
     /// The number of recoveries before it.

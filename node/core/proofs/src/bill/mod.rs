@@ -29,6 +29,8 @@ mod tests;
 #[doc(hidden)]
 pub use caveats::{Caveats, Reason, is_of_community};
 pub use check::Invalid;
+#[doc(hidden)]
+pub use deliveries::Account;
 pub use draft::TooLarge;
 #[doc(hidden)]
 pub use draft::{Draft, Journal, Query, Trade};

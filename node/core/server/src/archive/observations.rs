@@ -14,7 +14,7 @@ use ledger::{ContractId, Epoch, Label, Ledger};
 use raft::AttachmentError;
 
 use super::journals::MOST_BYTES;
-use super::meter_history::{Booking, MeterHistory, net_energy};
+use super::meter_history::{Booking, Days, MeterHistory, net_energy};
 use super::pass::EpochData;
 use super::{Archive, format};
 use crate::base::epoch_set::EpochSet;
@@ -32,12 +32,17 @@ struct WatchedMeter {
     history: Option<MeterHistory>,
 }
 
-/// The sealed epochs in which a lifetime cap may have limited a contract.
+/// What the newest seals say about a contract with a lifetime cap.
 #[derive(Debug, Default)]
-struct CappedEpochs {
-    fulfilled: Vec<Epoch>,
-    /// A seal has no reason for a delivery that the cap only reduced.
-    last_delivery: Option<Epoch>,
+pub(crate) struct CappedEpochs {
+    pub(crate) delivered: EpochSet,
+    /// The epochs whose seals found the cap used up.
+    pub(crate) fulfilled: EpochSet,
+    /// A seal has no reason for a delivery that the cap only reduced. That can have happened in these corrected or too small ones.
+    pub(crate) doubtful: EpochSet,
+    /// It can also have happened in the uncorrected delivery that was sealed last.
+    pub(crate) sealed_last: Option<Epoch>,
+    last_block: u64,
 }
 
 /// What is watched in a range of epochs, and what was found. Assets are given by number.
@@ -45,6 +50,7 @@ struct CappedEpochs {
 #[doc(hidden)]
 pub struct Observations {
     window: Range<u64>,
+    days: Days,
     /// The window's epochs that have statements.
     booked: Vec<Epoch>,
     meters: BTreeMap<u32, WatchedMeter>,
@@ -55,13 +61,14 @@ pub struct Observations {
 }
 
 impl Observations {
-    pub(crate) fn new(ledger: &Ledger, window: Range<u64>) -> Observations {
+    pub(crate) fn new(ledger: &Ledger, window: Range<u64>, days: Days) -> Observations {
         Observations {
             booked: ledger
                 .epochs()
                 .filter(|epoch| window.contains(&epoch.get()))
                 .collect(),
             window,
+            days,
             meters: BTreeMap::new(),
             history_bytes: 0,
             with_energy: EpochSet::default(),
@@ -116,17 +123,15 @@ impl Observations {
         &self.with_energy
     }
 
-    /// The epochs in which its cap may have limited a watched contract.
-    pub(crate) fn capped_epochs(&self, version: &ContractId) -> Vec<Epoch> {
-        let Some(found) = self.capped.get(version) else {
-            return Vec::new();
-        };
-        found
-            .last_delivery
-            .iter()
-            .chain(&found.fulfilled)
-            .copied()
-            .collect()
+    /// Whether any meter's history had too many labels or gaps.
+    pub(crate) fn has_dropped_history(&self) -> bool {
+        let mut meters = self.meters.values();
+        meters.any(|watched| watched.history.is_none() && !watched.history_epochs.is_empty())
+    }
+
+    /// `None` unless the contract's cap is watched.
+    pub(crate) fn capped_epochs(&self, version: &ContractId) -> Option<&CappedEpochs> {
+        self.capped.get(version)
     }
 
     /// Like [`Archive::observe`], from a ledger without an archive.
@@ -152,7 +157,7 @@ impl Observations {
             .filter_map(|owner| ledger.asset_numbered(*owner));
         let newest = Vec::from_iter(owners.filter_map(|owner| ledger.seals(owner, epoch).last()));
         for record in newest {
-            self.add_seal(&record.seal);
+            self.add_seal(&record.seal, record.index);
         }
     }
 
@@ -160,22 +165,25 @@ impl Observations {
         let mut bookings = Vec::new();
         let mut newest_seals = BTreeMap::new();
         for [statements, seals] in tables.as_chunks::<2>().0 {
-            for (row, label) in format::rows(&format::open(statements, "statements", epoch)?)? {
-                self.add_row(&mut bookings, &row, label.as_ref());
+            if !self.meters.is_empty() {
+                for (row, label) in format::rows(&format::open(statements, "statements", epoch)?)? {
+                    self.add_row(&mut bookings, &row, label.as_ref());
+                }
             }
             if !self.owners.is_empty() {
                 let table = format::open(seals, "seals", epoch)?;
                 let seals = table
                     .numbers("asset_number")?
                     .into_iter()
-                    .zip(table.texts("content")?);
+                    .zip(table.texts("content")?.into_iter().zip(table.longs("block")?));
                 newest_seals.extend(seals.filter(|(asset, _)| self.owners.contains(asset)));
             }
         }
 
         self.add_bookings(epoch.get(), bookings);
-        for content in newest_seals.values() {
-            self.add_seal(&Seal::from_bytes(content.data()).map_err(io::Error::other)?);
+        for (content, block) in newest_seals.values() {
+            let seal = Seal::from_bytes(content.data()).map_err(io::Error::other)?;
+            self.add_seal(&seal, block.cast_unsigned());
         }
         Ok(())
     }
@@ -214,7 +222,7 @@ impl Observations {
                 && watched.history_epochs.contains(epoch)
             {
                 self.history_bytes -= history.bytes();
-                history.add(epoch, own);
+                history.add(epoch, self.days, own);
                 let bytes = history.bytes();
                 if bytes > share && self.history_bytes + bytes > MAX_HISTORY_BYTES {
                     watched.history = None;
@@ -225,15 +233,25 @@ impl Observations {
         }
     }
 
-    fn add_seal(&mut self, seal: &Seal) {
+    fn add_seal(&mut self, seal: &Seal, block: u64) {
+        let epoch = seal.epoch.get();
         for served in &seal.contracts {
             let Some(found) = self.capped.get_mut(&served.contract) else {
                 continue;
             };
             match served.reason {
-                Some(Reason::Fulfilled) => found.fulfilled.push(seal.epoch),
-                None => found.last_delivery = Some(seal.epoch),
+                Some(Reason::Fulfilled) => found.fulfilled.push(epoch),
+                Some(Reason::BelowLoadMin) => found.doubtful.push(epoch),
                 Some(_) => {}
+                None => {
+                    found.delivered.push(epoch);
+                    if seal.version > 0 {
+                        found.doubtful.push(epoch);
+                    } else if block >= found.last_block {
+                        found.sealed_last = Some(seal.epoch);
+                        found.last_block = block;
+                    }
+                }
             }
         }
     }

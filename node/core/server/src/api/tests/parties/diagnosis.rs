@@ -69,6 +69,10 @@ fn a_buyers_diagnosis_is_the_same_whatever_a_rival_or_a_stranger_reports() {
             expected.contains("brook") && expected.contains("the PPA `probe` awaits"),
             "{expected}"
         );
+        assert!(
+            expected.contains("any PPAs between `coop/weir` and"),
+            "{expected}"
+        );
         for secret in ["far/", "creek", "_values"] {
             assert!(!expected.contains(secret), "{expected}");
         }
@@ -93,6 +97,67 @@ fn a_buyer_learns_of_its_sellers_gap_but_not_its_value() {
     let expected = diagnosis(&client, Counterparty);
     report(&client, SELLER, FUTURE + 1, -900, "l");
     assert_eq!(diagnosis(&client, Counterparty), expected);
+}
+
+#[test]
+fn a_partners_earlier_registers_stay_private_and_its_labels_are_never_named() {
+    let client = cluster(None);
+    report(&client, SELLER, FUTURE + 1, -7, "l");
+    let expected = diagnosis(&client, Counterparty);
+
+    // The PPA wasn't active in these epochs.
+    for at in [FUTURE - 1, FUTURE] {
+        report(&client, SELLER, at, 3, "secret");
+        assert_eq!(diagnosis(&client, Counterparty), expected);
+    }
+    assert!(diagnosis(&client, ReaderOfAll).contains("`coop/weir` (labelled `secret`)"));
+
+    // In the next period, the earlier epoch with the PPA shows the register.
+    report(&client, SELLER, FUTURE + 1, 3, "secret");
+    client.solo.state.lock().index += EPOCH_MS / 1000;
+    report(&client, SELLER, FUTURE + 2, -7, "l");
+    report(&client, BUYER, FUTURE + 2, 5, "l");
+    let next = json!({"assetId": BUYER, "from": FUTURE + 2, "to": FUTURE + 2});
+    let found = client
+        .read_as(Counterparty, "balancing.diagnosis", &next)
+        .body
+        .to_string();
+    assert!(
+        found.contains("lacks meter values of `coop/weir` in 1 epoch") && !found.contains("secret"),
+        "{found}"
+    );
+}
+
+#[test]
+fn a_seller_who_may_read_its_buyer_learns_what_its_own_bill_says_and_no_more() {
+    for rivals_upstream in [None, under(SELLER)] {
+        let client = cluster(rivals_upstream);
+        client.by_admins(Action::Grant {
+            grant: grant(Operator.public(), Role::Reader, BUYER),
+        });
+        let beyond = Terms {
+            delivery: Delivery::Matched,
+            ..terms("beyond", STRANGER, RIVAL, FUTURE + 1)
+        };
+        client.must(&OperatorOfAll.key(), add(beyond));
+        report(&client, SELLER, FUTURE + 1, -7, "l");
+
+        let found = diagnosis(&client, Operator);
+        for part in [
+            "lacks meter values of `far/barn`",
+            "any PPAs between `far/barn` and",
+        ] {
+            assert!(found.contains(part), "{found}");
+        }
+        assert!(
+            !found.contains("stranger") && !found.contains("beyond"),
+            "{found}"
+        );
+
+        report(&client, STRANGER, FUTURE + 1, 0, "estimated#1 l");
+        assert_eq!(diagnosis(&client, Operator), found);
+        assert!(!diagnosis(&client, ReaderOfAll).contains("partners_unchecked"));
+    }
 }
 
 #[test]

@@ -9,6 +9,28 @@ use ledger::{AssetId, Ledger};
 
 use super::deal::Deal;
 use crate::api::reader::{Part, Reader};
+use crate::archive::meter_history::Days;
+
+pub(super) const DAY_MS: u64 = 86_400_000;
+
+/// The ledger's time.
+#[derive(Clone, Copy)]
+pub(super) struct Time {
+    pub(super) epoch_ms: u64,
+    /// The first epoch that hasn't ended.
+    pub(super) current: u64,
+}
+
+impl Time {
+    /// The number of epochs in a day, at least 1.
+    pub(super) fn day(self) -> u64 {
+        (DAY_MS / self.epoch_ms).max(1)
+    }
+
+    pub(super) fn days_of(self, period: &Range<u64>) -> Days {
+        Days::new(period.start, self.day())
+    }
+}
 
 /// An asset, its PPAs and a period, as one reader sees them.
 pub(super) struct Case<'a> {
@@ -18,8 +40,7 @@ pub(super) struct Case<'a> {
     pub(super) reader: Reader,
     pub(super) asset: &'a AssetId,
     pub(super) period: Range<u64>,
-    /// The first epoch that hasn't ended.
-    pub(super) current: u64,
+    pub(super) time: Time,
     /// The asset's PPAs that are active in the period or later.
     pub(super) deals: Vec<Deal<'a>>,
 }
@@ -31,7 +52,7 @@ impl<'a> Case<'a> {
         reader: Reader,
         asset: &'a AssetId,
         period: Range<u64>,
-        current: u64,
+        time: Time,
     ) -> Case<'a> {
         let mut deals = Deal::involving(ppas, &BTreeSet::from([asset]));
         deals.retain(|deal| deal.span().end > period.start);
@@ -42,14 +63,19 @@ impl<'a> Case<'a> {
             reader,
             asset,
             period,
-            current,
+            time,
             deals,
         }
     }
 
+    /// The case that the same reader would get for another period.
+    pub(super) fn for_period(&self, period: Range<u64>) -> Case<'a> {
+        Case::new(self.ledger, self.ppas, self.reader, self.asset, period, self.time)
+    }
+
     /// The epochs of the period that have ended.
     pub(super) fn ended(&self) -> Range<u64> {
-        self.period.start..self.current.clamp(self.period.start, self.period.end)
+        self.period.start..self.time.current.clamp(self.period.start, self.period.end)
     }
 
     pub(super) fn may_read(&self, part: Part, asset: &AssetId) -> bool {

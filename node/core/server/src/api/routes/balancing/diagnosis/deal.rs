@@ -84,6 +84,11 @@ impl<'a> Deal<'a> {
         matches!(self.terms.delivery, Delivery::Shared { .. })
     }
 
+    /// Whether it is active in some of these epochs, and its lifetime cap is used up.
+    pub(super) fn is_used_up_in(&self, epochs: &Range<u64>) -> bool {
+        self.cap_has_room() == Some(false) && self.is_active_within(epochs)
+    }
+
     /// Whether its lifetime cap allows another delivery; `None` without a cap.
     pub(super) fn cap_has_room(&self) -> Option<bool> {
         let room = self.terms.energy_total?.wide() - self.delivered;

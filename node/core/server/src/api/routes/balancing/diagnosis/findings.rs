@@ -6,6 +6,7 @@ use ledger::Epoch;
 use ledger::model::contract::Delivery;
 use ledger::model::merit_order::cap;
 
+use super::caps;
 use super::case::Case;
 use super::deal::Deal;
 use crate::archive::observations::Observations;
@@ -29,13 +30,9 @@ pub(super) fn of(case: &Case<'_>, observations: &Observations) -> Vec<Findings> 
 
     let mut all = Vec::new();
     for deal in &case.deals {
-        let capped = deal
-            .ppa
-            .versions()
-            .flat_map(|version| observations.capped_epochs(&version.id));
         all.push(Findings {
             unsealed: unsealed(case, deal, observations, &awaited),
-            capped: capped.collect(),
+            capped: caps::limited(case, deal, observations),
             ..Findings::default()
         });
     }

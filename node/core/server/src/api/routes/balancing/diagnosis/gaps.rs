@@ -1,42 +1,93 @@
 //! Decides in which epochs one meter lacks a value.
+//!
+//! A label with energy needs a value in every epoch, from itself or from a stand-in. Any other label of its direction stands in, unless
+//! the two are separate registers. So new headings, merged phases and tariffs without rows of 0 are complete. What a label means is
+//! never interpreted.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use ledger::Label;
+
+use super::case::{DAY_MS, Time};
 use crate::archive::meter_history::{MeterHistory, Series};
 use crate::base::epoch_set::EpochSet;
 
-pub(super) const DAY_MS: u64 = 86_400_000;
 /// A gap of this length is never a night.
 const MAX_NIGHT_MS: u64 = 20 * 3_600_000;
+/// Two tariffs both have energy in the row in which one follows the other, and a file's row lasts up to this long.
+const MAX_HANDOVER_MS: u64 = 3_600_000;
+/// The number of a direction's labels that are compared in pairs.
+const MAX_COMPARED: usize = 64;
 
-/// The needed epochs that lack a value. Each direction is checked on its own, because it may come from its own register and file.
-pub(super) fn missing(history: &MeterHistory, needed: &EpochSet, epoch_ms: u64) -> EpochSet {
-    let drawn = with_values(history, |series| series.draws);
-    let fed_in = with_values(history, |series| series.feeds_in);
-    if drawn.is_none() && fed_in.is_none() {
-        return needed.without(&with_values(history, |_| true).unwrap_or_default());
-    }
+/// Too many labels share epochs to tell which are separate registers.
+#[derive(Debug)]
+pub(super) struct TooManyLabels;
 
-    let mut missing = EpochSet::default();
-    if let Some(present) = drawn {
-        missing = needed.without(&present);
-    }
-    if let Some(present) = fed_in {
-        missing.include(&without_nights(needed.without(&present), &present, epoch_ms));
-    }
-    missing
+/// Some epochs of a meter, and the labels that they concern.
+#[derive(Default)]
+pub(super) struct Gaps<'a> {
+    pub(super) epochs: EpochSet,
+    /// Empty if they concern the whole meter.
+    pub(super) labels: BTreeSet<&'a Label>,
 }
 
-/// The epochs in which a direction has a value; `None` if no label belongs to it.
-fn with_values(history: &MeterHistory, belongs: fn(&Series) -> bool) -> Option<EpochSet> {
-    let own = history.labels.values().filter(|series| belongs(series));
-    let present = EpochSet::union(own.map(|series| &series.epochs));
-    if present.is_empty() {
-        return None;
+/// Some labels, and the epochs in which they or their stand-ins have a value.
+struct Register<'a> {
+    labels: Vec<&'a Label>,
+    present: EpochSet,
+}
+
+/// The needed epochs that lack a value. The history may begin before the period.
+pub(super) fn missing<'a>(
+    history: &'a MeterHistory,
+    needed: &EpochSet,
+    period: &Range<u64>,
+    time: Time,
+) -> Result<Gaps<'a>, TooManyLabels> {
+    let with_any_value = EpochSet::union(history.labels.values().map(|series| &series.epochs));
+    let drawn = registers(history, |series| series.draws, period, time)?;
+    let fed_in = registers(history, |series| series.feeds_in, period, time)?;
+
+    let mut gaps = Gaps::default();
+    if drawn.is_empty() && fed_in.is_empty() {
+        gaps.epochs = needed.without(&with_any_value);
+    }
+
+    let mut add = |register: Register<'a>, absent: EpochSet| {
+        if !absent.intersection(&with_any_value).is_empty() {
+            gaps.labels.extend(register.labels);
+        }
+        gaps.epochs.include(&absent);
+    };
+    for register in drawn {
+        let absent = needed.without(&register.present);
+        add(register, absent);
+    }
+    for register in fed_in {
+        // An earlier file may have had rows for the nights, so only the period shows when the plant never reports.
+        let present = register.present.within(period.clone());
+        let absent = without_nights(needed.without(&present), &present, time.epoch_ms);
+        add(register, absent);
+    }
+    Ok(gaps)
+}
+
+/// The registers of one direction. All labels that aren't separate from any other have the same stand-ins, and so form one.
+fn registers<'a>(
+    history: &'a MeterHistory,
+    belongs: fn(&Series) -> bool,
+    period: &Range<u64>,
+    time: Time,
+) -> Result<Vec<Register<'a>>, TooManyLabels> {
+    let own = Vec::from_iter(history.labels.iter().filter(|(_, series)| belongs(series)));
+    let compared = Vec::from_iter(own.iter().filter(|(_, series)| series.shares_epochs));
+    if compared.len() > MAX_COMPARED {
+        return Err(TooManyLabels);
     }
 
     // Zeros have no direction. If they run beside this one's values, they are another register.
+    let present = EpochSet::union(own.iter().map(|(_, series)| &series.epochs));
     let zeros = history
         .labels
         .values()
@@ -44,7 +95,52 @@ fn with_values(history: &MeterHistory, belongs: fn(&Series) -> bool) -> Option<E
     let fillers = zeros
         .map(|series| &series.epochs)
         .filter(|epochs| epochs.intersection(&present).is_empty());
-    Some(EpochSet::union(fillers.chain([&present])))
+    let filled = EpochSet::union(fillers);
+
+    let mut registers = Vec::new();
+    let mut interchangeable = Vec::new();
+    for &(label, series) in &own {
+        let mut separate = BTreeSet::new();
+        for &&(other_label, other) in &compared {
+            if series.shares_epochs && other_label != label && are_separate(series, other, period, time) {
+                separate.insert(other_label);
+            }
+        }
+        if separate.is_empty() {
+            interchangeable.push(label);
+            continue;
+        }
+
+        let stand_ins = own.iter().filter(|(other, _)| !separate.contains(other));
+        registers.push(Register {
+            labels: vec![label],
+            present: EpochSet::union(stand_ins.map(|(_, other)| &other.epochs).chain([&filled])),
+        });
+    }
+
+    if !interchangeable.is_empty() {
+        registers.push(Register {
+            labels: interchangeable,
+            present: EpochSet::union([&present, &filled]),
+        });
+    }
+    Ok(registers)
+}
+
+/// Whether two labels count different energy. Either it adds up for longer than a change of tariff takes, or on some day both have
+/// energy, and values in exactly the same epochs. A correction under another heading does neither, since it sets the old value to 0.
+fn are_separate(one: &Series, other: &Series, period: &Range<u64>, time: Time) -> bool {
+    let handover = (MAX_HANDOVER_MS / time.epoch_ms).max(1);
+    let adding = one.adding.intersection(&other.adding);
+    if adding.ranges().iter().any(|run| run.end - run.start > handover) {
+        return true;
+    }
+
+    let days = time.days_of(period);
+    let with_energy = one.days_with_energy.intersection(&other.days_with_energy);
+    with_energy
+        .epochs()
+        .any(|day| one.epochs.within(days.epochs(day)) == other.epochs.within(days.epochs(day)))
 }
 
 /// A solar plant's export may leave out the nights. A night includes a time of day at which a meter with several days of values never
@@ -73,6 +169,7 @@ fn without_nights(absent: EpochSet, present: &EpochSet, epoch_ms: u64) -> EpochS
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::archive::meter_history::Booking;
 
     /// The places of some signs in a text whose words are days of six epochs.
     fn epochs(days: &str, signs: &str) -> EpochSet {
@@ -82,23 +179,77 @@ mod tests {
             .collect()
     }
 
-    /// Each text is a label: `+` draws, `-` feeds in, and `0` is zero. In the first, `?` doesn't count, and `!` must be reported.
+    const TIME: Time = Time {
+        epoch_ms: DAY_MS / 6,
+        current: u64::MAX,
+    };
+
+    /// Each text is a label, named after its place: `+` draws, `-` feeds in, and `0` is zero.
+    fn history(labels: &[&str]) -> MeterHistory {
+        let mut history = MeterHistory::default();
+        for epoch in 0..18 {
+            let mut bookings = Vec::new();
+            for (order, days) in labels.iter().enumerate() {
+                for (sign, drawn) in [("+", 1), ("-", -1), ("0", 0)] {
+                    if epochs(days, sign).contains(epoch) {
+                        bookings.push(Booking {
+                            meter: 0,
+                            order,
+                            label: format!("label {order}").parse().expect("a label"),
+                            drawn,
+                        });
+                    }
+                }
+            }
+            history.add(epoch, TIME.days_of(&(0..18)), &mut bookings);
+        }
+        history
+    }
+
+    /// In the first label, `?` doesn't count, and `!` must be reported. The period begins with this epoch. Returns the named labels.
+    #[track_caller]
+    fn check_from(start: u64, labels: &[&str]) -> Vec<String> {
+        let history = history(labels);
+        let needed = epochs(labels[0], "+-0.!").within(start..18);
+        let gaps = missing(&history, &needed, &(start..18), TIME).expect("few labels");
+
+        assert_eq!(gaps.epochs, epochs(labels[0], "!"));
+        gaps.labels.iter().map(ToString::to_string).collect()
+    }
+
     #[track_caller]
     fn check(labels: &[&str]) {
-        let mut history = MeterHistory::default();
-        for days in labels {
-            let series = Series {
-                epochs: epochs(days, "+-0"),
-                draws: days.contains('+'),
-                feeds_in: days.contains('-'),
-            };
-            history
-                .labels
-                .insert(format!("label {days}").parse().expect("a label"), series);
-        }
+        check_from(0, labels);
+    }
 
-        let needed = epochs(labels[0], "+-0.!");
-        assert_eq!(missing(&history, &needed, DAY_MS / 6), epochs(labels[0], "!"));
+    #[test]
+    fn a_separate_register_needs_its_own_values() {
+        assert_eq!(check_from(0, &["+0000+ !!!!!!", "0++++0 0++++0"]), ["label 0"]);
+        assert_eq!(check_from(0, &["+++!!!", "++++++"]), ["label 0"]);
+        assert!(check_from(0, &["++++++ !!!!!!", "++++++"]).is_empty());
+        check(&["..--.. ..--!! !!!!!!", "..--.. ..--.. ..--.."]);
+    }
+
+    #[test]
+    fn new_headings_merged_phases_corrections_and_tariffs_without_zeros_stand_in() {
+        check(&["++++++ +++...", "++++++ +++...", "...... ...+++"]);
+        check(&["000000 ++++++", "00++++ ......"]);
+        check(&["+++0++ ++++++", "...+.. ......"]);
+        check(&["++..++ ++..++", ".++++. .++++."]);
+    }
+
+    #[test]
+    fn a_register_with_energy_before_the_period_is_needed_until_it_has_only_zeros() {
+        assert_eq!(check_from(6, &["++++++ !!!!!!", "00--00 00--00"]), ["label 0"]);
+        check_from(6, &["++++++ 000000", "00--00 00--00"]);
+        check_from(6, &["000000 ......", "00--00 00--00"]);
+        check_from(6, &["00--00 ..--.. ..--.."]);
+    }
+
+    #[test]
+    fn too_many_labels_side_by_side_are_not_passed_unchecked() {
+        let needed = EpochSet::from(0..1);
+        assert!(missing(&history(&["+"; MAX_COMPARED + 1]), &needed, &(0..1), TIME).is_err());
     }
 
     #[test]

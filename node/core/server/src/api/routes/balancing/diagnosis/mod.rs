@@ -10,6 +10,7 @@
 //! ```
 
 mod budget;
+mod caps;
 mod case;
 mod deal;
 mod findings;
@@ -20,24 +21,26 @@ mod survey;
 mod waiting;
 mod wording;
 
+use std::ops::Range;
 use std::time::Duration;
 
 use ledger::model::contract::Delivery;
-use ledger::{AssetId, ContractId, Epoch, Ledger};
+use ledger::{AssetId, ContractId, DryRun, Epoch, Ledger, Refusal};
 use protocol::request;
 use protocol::response::books::diagnosis::Diagnosis;
 use tokio::time::Instant;
 
-use self::case::Case;
+use self::case::{Case, Time};
 use self::deal::Deal;
 use self::findings::Findings;
 use self::flaws::Flaws;
 use self::sides::Sides;
-use self::survey::Survey;
-use self::wording::Resealing;
+use self::survey::{Survey, TooLarge};
+use self::wording::{CapOrder, Resealing};
 use super::bill::{asset_and_period, period_too_large};
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
+use crate::archive::observations::Observations;
 use crate::bill::{MOST_EPOCHS, Period, is_of_community};
 
 /// How long a request may spend on dry runs.
@@ -73,18 +76,22 @@ async fn diagnose(
     let clock = clock.map_err(|error| request.params.invalid(error.field, error.expected))?;
     let ledger = request.ledger().read_copy();
     let ppas = ledger.list_ppas(None);
-    let current = request.backend.clock().get() / epoch_ms(request);
-    let case =
-        raft::block_in_place(|| Case::new(&ledger, &ppas, request.reader, asset, period.range(), current));
+    let now = Time {
+        epoch_ms: epoch_ms(request),
+        current: request.backend.clock().get() / epoch_ms(request),
+    };
+    let case = raft::block_in_place(|| Case::new(&ledger, &ppas, request.reader, asset, period.range(), now));
 
     let mut sides = Sides::default();
     let mut flaws = Flaws::default();
     let mut findings = Vec::from_iter(case.deals.iter().map(|_| Findings::default()));
+    let mut used_up = None;
     let is_checked = is_for_payment(&case);
     if is_checked && !case.deals.is_empty() {
         sides = raft::block_in_place(|| Sides::of(&case, &case.period));
         (flaws, findings) = investigate(request, &case, &sides).await?;
         excuse_nights(request, &case, &mut flaws).await?;
+        used_up = observe_used_up_caps(request, &case).await?;
     }
     let mut waiting = raft::block_in_place(|| waiting::of(&case, &sides));
 
@@ -97,11 +104,15 @@ async fn diagnose(
         checked_before: is_checked.then_some(case.ended().end),
     };
     let mut diagnoses = Vec::new();
-    let about_values = wording::flaws(&case, &flaws, &time);
+    let about_values = wording::flaws(&case, &sides, &flaws, &time);
     for ((deal, found), mut causes) in case.deals.iter().zip(&findings).zip(about_values) {
         let id = &deal.terms.id;
         let resealing = try_resealing(request, deal, &found.capped, deadline).await?;
         causes.extend(wording::warnings(&case, deal, found, resealing, &time));
+        if deal.is_used_up_in(&case.period) {
+            let order = check_cap_order(request, &case, deal, used_up.as_ref(), deadline).await?;
+            causes.push(wording::used_up_cap(deal, order));
+        }
         for what in waiting.remove(id).unwrap_or_default() {
             causes.push(wording::waiting(id, what));
         }
@@ -125,19 +136,39 @@ async fn investigate<'a>(
     case: &Case<'a>,
     sides: &Sides<'a>,
 ) -> Result<(Flaws<'a>, Vec<Findings>), ApiError> {
-    let survey = raft::block_in_place(|| Survey::plan(case, sides, &case.period));
-    let mut survey = survey.map_err(|why| period_too_large(request, why))?;
-    request.backend.observe(&mut survey.observations).await?;
+    let survey = observe_meters(request, case, sides, &case.period).await?;
+    let survey = survey.map_err(|why| period_too_large(request, why))?;
 
     Ok(raft::block_in_place(|| {
-        let flaws = Flaws::of(&survey, epoch_ms(request), case.current);
+        let flaws = Flaws::of(&survey, case.time);
         (flaws, findings::of(case, &survey.observations))
     }))
 }
 
+/// Gives up the look-back rather than any of the period.
+async fn observe_meters<'a>(
+    request: &ApiRequest,
+    case: &Case<'a>,
+    sides: &Sides<'a>,
+    period: &Range<u64>,
+) -> Result<Result<Survey<'a>, TooLarge>, ApiError> {
+    if let Some(mut survey) = raft::block_in_place(|| Survey::plan_with_look_back(case, sides, period)) {
+        request.backend.observe(&mut survey.observations).await?;
+        if !survey.observations.has_dropped_history() {
+            return Ok(Ok(survey));
+        }
+    }
+
+    let mut survey = raft::block_in_place(|| Survey::plan(case, sides, period));
+    if let Ok(survey) = &mut survey {
+        request.backend.observe(&mut survey.observations).await?;
+    }
+    Ok(survey)
+}
+
 /// It takes several days to recognise a night, so the gaps of a short period get a second look.
 async fn excuse_nights(request: &ApiRequest, case: &Case<'_>, flaws: &mut Flaws<'_>) -> Result<(), ApiError> {
-    let day = gaps::DAY_MS / epoch_ms(request);
+    let day = case.time.day();
     let ended = case.ended();
     let wider = ended.start.saturating_sub(day)..ended.end + day;
     let is_short = ended.end - ended.start < 2 * day && wider.end - wider.start <= MOST_EPOCHS;
@@ -145,12 +176,27 @@ async fn excuse_nights(request: &ApiRequest, case: &Case<'_>, flaws: &mut Flaws<
         return Ok(());
     }
 
-    let survey = raft::block_in_place(|| Survey::plan(case, &Sides::of(case, &wider), &wider));
-    if let Ok(mut survey) = survey {
-        request.backend.observe(&mut survey.observations).await?;
-        raft::block_in_place(|| flaws.confirm_missing(&Flaws::of(&survey, epoch_ms(request), case.current)));
+    let sides = raft::block_in_place(|| Sides::of(case, &wider));
+    if let Ok(survey) = observe_meters(request, case, &sides, &wider).await? {
+        raft::block_in_place(|| flaws.confirm_missing(&Flaws::of(&survey, case.time)));
     }
     Ok(())
+}
+
+/// `None` if no cap is used up, or if the terms of those PPAs are too long to read.
+async fn observe_used_up_caps(
+    request: &ApiRequest,
+    case: &Case<'_>,
+) -> Result<Option<Observations>, ApiError> {
+    let Some(mut observations) = raft::block_in_place(|| caps::plan_used_up(case)) else {
+        return Ok(None);
+    };
+    if observations.is_too_large(case.ledger) {
+        return Ok(None);
+    }
+
+    request.backend.observe(&mut observations).await?;
+    Ok(Some(observations))
 }
 
 /// The amounts of a study or a community are on other documents, which have their own checks of the meters.
@@ -162,30 +208,73 @@ fn is_for_payment(case: &Case<'_>) -> bool {
     !case.ledger.is_study_asset(case.asset)
 }
 
-/// A seal's reason `fulfilled` stays even where there was nothing to deliver, so only a dry run can tell.
 async fn try_resealing(
     request: &ApiRequest,
     deal: &Deal<'_>,
     epochs: &[Epoch],
     deadline: Instant,
 ) -> Result<Resealing, ApiError> {
+    Ok(
+        match find_epoch(request, deal, epochs, deadline, DryRun::delivers_more).await? {
+            Search::Found(epoch) if has_capped_pool(&request.ledger(), epoch) => {
+                Resealing::DeliversMoreIfForced(epoch.get())
+            }
+            Search::Found(_) => Resealing::DeliversMore,
+            Search::NotFound => Resealing::ChangesNothing,
+            Search::Unfinished => Resealing::Unchecked,
+        },
+    )
+}
+
+async fn check_cap_order(
+    request: &ApiRequest,
+    case: &Case<'_>,
+    deal: &Deal<'_>,
+    observations: Option<&Observations>,
+    deadline: Instant,
+) -> Result<CapOrder, ApiError> {
+    let Some(observations) = observations else {
+        return Ok(CapOrder::Unchecked);
+    };
+
+    let epochs = caps::passed_over(case, deal, observations);
+    Ok(
+        match find_epoch(request, deal, &epochs, deadline, DryRun::delivers_more_if_first).await? {
+            Search::Found(_) => CapOrder::Wrong,
+            Search::NotFound => CapOrder::Right,
+            Search::Unfinished => CapOrder::Unchecked,
+        },
+    )
+}
+
+enum Search {
+    Found(Epoch),
+    NotFound,
+    Unfinished,
+}
+
+/// Finds an epoch in which a PPA would deliver more. A seal's reason `fulfilled` stays even where there was nothing to deliver, so only
+/// a dry run can tell.
+async fn find_epoch(
+    request: &ApiRequest,
+    deal: &Deal<'_>,
+    epochs: &[Epoch],
+    deadline: Instant,
+    delivers_more: fn(DryRun, &ContractId) -> Result<bool, Refusal>,
+) -> Result<Search, ApiError> {
     for &epoch in epochs {
         if Instant::now() >= deadline {
-            return Ok(Resealing::Unchecked);
+            return Ok(Search::Unfinished);
         }
+
         let run = request.ledger_at(epoch).await?.dry_run(epoch, None);
-        let Some(delivers_more) = raft::block_in_place(|| run?.delivers_more(&deal.terms.id).ok()) else {
-            return Ok(Resealing::Unchecked);
-        };
-        if delivers_more {
-            if has_capped_pool(&request.ledger(), epoch) {
-                return Ok(Resealing::DeliversMoreIfForced(epoch.get()));
-            }
-            return Ok(Resealing::DeliversMore);
+        match raft::block_in_place(|| delivers_more(run?, &deal.terms.id).ok()) {
+            None => return Ok(Search::Unfinished),
+            Some(true) => return Ok(Search::Found(epoch)),
+            Some(false) => tokio::task::yield_now().await,
         }
-        tokio::task::yield_now().await;
     }
-    Ok(Resealing::ChangesNothing)
+    Ok(Search::NotFound)
 }
 
 fn has_capped_pool(ledger: &Ledger, epoch: Epoch) -> bool {

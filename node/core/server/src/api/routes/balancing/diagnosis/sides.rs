@@ -1,7 +1,7 @@
 //! Follows the PPAs from the billed asset to all sides whose values can change its bill.
 //!
-//! The merit order is ignored, because pools and resales let a later PPA affect an earlier one. Beyond the partners, the search stops at
-//! what the reader may not read, so those values are never examined.
+//! The merit order is ignored, because pools and resales let a later PPA affect an earlier one. A PPA is followed only if the reader
+//! may read one of its sides, so the search reveals nothing that this side's own bill wouldn't.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -23,6 +23,8 @@ const STEP_WORK: usize = 16;
 #[derive(Clone)]
 pub(super) struct Dependency<'a> {
     pub(super) side: &'a AssetId,
+    /// The asset from which the search came to it.
+    via: &'a AssetId,
     /// The place among the case's PPAs of the one that leads there.
     pub(super) deal: usize,
     /// The epochs in which all PPAs on the way are active, and no shorter way is.
@@ -37,8 +39,8 @@ pub(super) struct Sides<'a> {
     pub(super) epochs: BTreeMap<&'a AssetId, EpochSet>,
     /// The sides that both buy and sell.
     pub(super) resellers: BTreeSet<&'a AssetId>,
-    /// For each partner, the unreadable assets that compete with the billed one for it.
-    pub(super) hidden_rivals: BTreeMap<&'a AssetId, BTreeSet<&'a AssetId>>,
+    /// For each unreadable side and the partner that leads to it, the unreadable assets that compete with that partner.
+    hidden_rivals: BTreeMap<[&'a AssetId; 2], BTreeSet<&'a AssetId>>,
     pub(super) is_partial: bool,
 }
 
@@ -49,13 +51,18 @@ impl<'a> Sides<'a> {
         sides
     }
 
+    pub(super) fn is_hidden_rival(&self, dependency: &Dependency<'a>, asset: &AssetId) -> bool {
+        let rivals = self.hidden_rivals.get(&[dependency.side, dependency.via]);
+        rivals.is_some_and(|rivals| rivals.contains(asset))
+    }
+
     /// Searches breadth first. Each level scans the ledger's PPAs, which is cheaper than indexing them all.
     fn search(&mut self, case: &Case<'a>, window: &Range<u64>) -> Result<(), Exhausted> {
         let mut level = Vec::new();
         for (place, deal) in case.deals.iter().enumerate() {
             for side in [case.asset, deal.other_side(case.asset)] {
                 if deal.depends_on(side) {
-                    level.extend(self.reach(side, place, &deal.active.within(window.clone())));
+                    level.extend(self.reach(side, case.asset, place, &deal.active.within(window.clone())));
                 }
             }
         }
@@ -73,20 +80,26 @@ impl<'a> Sides<'a> {
                 }
             }
             for (side, deals) in &by_side {
-                self.classify(case, side, deals);
+                if resells(case, side, deals) {
+                    self.resellers.insert(side);
+                }
+            }
+            for from in &level {
+                self.note_hidden_rivals(case, from, &by_side[from.side]);
             }
             self.dependencies.extend(level.iter().cloned());
             budget.spend(case.ppas.len())?;
 
             for from in std::mem::take(&mut level) {
+                let is_readable = case.may_read(Part::Whole, from.side);
                 for deal in &by_side[from.side] {
                     let side = deal.other_side(from.side);
                     let epochs = from.epochs.intersection(&deal.active);
                     let known = self.epochs.get(side).map_or(0, |known| known.ranges().len());
                     budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known)?;
 
-                    if deal.depends_on(side) && case.may_read(Part::Whole, side) {
-                        level.extend(self.reach(side, from.deal, &epochs));
+                    if deal.depends_on(side) && (is_readable || case.may_read(Part::Whole, side)) {
+                        level.extend(self.reach(side, from.side, from.deal, &epochs));
                     }
                 }
             }
@@ -95,7 +108,13 @@ impl<'a> Sides<'a> {
     }
 
     /// `None` if the side already counts in all these epochs.
-    fn reach(&mut self, side: &'a AssetId, deal: usize, epochs: &EpochSet) -> Option<Dependency<'a>> {
+    fn reach(
+        &mut self,
+        side: &'a AssetId,
+        via: &'a AssetId,
+        deal: usize,
+        epochs: &EpochSet,
+    ) -> Option<Dependency<'a>> {
         let known = self.epochs.entry(side).or_default();
         let epochs = epochs.without(known);
         if epochs.is_empty() || *side == *ROOT {
@@ -103,11 +122,21 @@ impl<'a> Sides<'a> {
         }
 
         known.include(&epochs);
-        Some(Dependency { side, deal, epochs })
+        Some(Dependency {
+            side,
+            via,
+            deal,
+            epochs,
+        })
     }
 
-    /// Notes what a side's PPAs say about the meters at and below it.
-    fn classify(&mut self, case: &Case<'a>, side: &'a AssetId, deals: &[&Deal<'a>]) {
+    /// `deals` are those of the dependency's side. The bill of a readable side would show its own partners, so none of them is hidden.
+    fn note_hidden_rivals(&mut self, case: &Case<'a>, dependency: &Dependency<'a>, deals: &[&Deal<'a>]) {
+        let Dependency { side, via, .. } = *dependency;
+        if case.may_read(Part::Whole, side) || self.hidden_rivals.contains_key(&[side, via]) {
+            return;
+        }
+
         let mut buyers = BTreeSet::new();
         let mut sellers = BTreeSet::new();
         for deal in deals {
@@ -118,17 +147,19 @@ impl<'a> Sides<'a> {
             }
         }
 
-        // A second look at the days around the period must not turn a forgotten meter into a reseller.
-        let in_period = || deals.iter().filter(|deal| deal.is_active_within(&case.period));
-        if in_period().any(|deal| deal.seller == side) && in_period().any(|deal| deal.buyer == side) {
-            self.resellers.insert(side);
-        }
-
+        let hidden = self.hidden_rivals.entry([side, via]).or_default();
         for mut rivals in [buyers, sellers] {
-            if rivals.contains(case.asset) {
+            if rivals.contains(via) {
                 rivals.retain(|rival| !case.may_read(Part::Whole, rival));
-                self.hidden_rivals.entry(side).or_default().extend(rivals);
+                hidden.extend(rivals);
             }
         }
     }
+}
+
+/// Whether a side with these PPAs both buys and sells.
+fn resells(case: &Case<'_>, side: &AssetId, deals: &[&Deal<'_>]) -> bool {
+    // A second look at the days around the period must not turn a forgotten meter into a reseller.
+    let in_period = || deals.iter().filter(|deal| deal.is_active_within(&case.period));
+    in_period().any(|deal| deal.seller == side) && in_period().any(|deal| deal.buyer == side)
 }

@@ -1,14 +1,15 @@
 //! Finds the meters at and below the sides that a bill depends on, and plans what to observe of them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use ledger::base::units::EPOCHS;
 use ledger::{AssetId, Ledger};
 
 use super::budget::{Budget, Exhausted};
+use super::caps;
 use super::case::Case;
-use super::sides::{Dependency, Sides};
+use super::sides::Sides;
 use crate::api::reader::Part;
 use crate::archive::observations::Observations;
 use crate::base::epoch_set::EpochSet;
@@ -17,6 +18,8 @@ use crate::base::epoch_set::EpochSet;
 const MAX_WORK: usize = 16_000_000;
 /// A meter counts as at least this many epochs, because it takes memory however short the period is.
 const MIN_METER_WORK: usize = 512;
+/// The number of days before a period that show which registers a meter has.
+const MAX_LOOK_BACK_DAYS: u64 = 7;
 
 #[derive(Debug, thiserror::Error)]
 #[error("a shorter period: this one has too many meter values for a diagnosis")]
@@ -30,6 +33,8 @@ pub(super) struct Meter {
     pub(super) name: AssetId,
     /// The epochs in which it counts.
     pub(super) epochs: EpochSet,
+    /// Whether the reader may read its values.
+    pub(super) is_readable: bool,
     is_group: bool,
 }
 
@@ -44,60 +49,129 @@ pub(super) struct Check<'a> {
 }
 
 pub(super) struct Survey<'a> {
+    pub(super) period: Range<u64>,
     /// The nearest come first. A meter can occur again for other epochs or another side.
     pub(super) checks: Vec<Check<'a>>,
     pub(super) observations: Observations,
     pub(super) is_partial: bool,
+    pub(super) lacks_look_back: bool,
 }
 
 impl<'a> Survey<'a> {
+    /// Plans to observe only the period.
     pub(super) fn plan(
         case: &Case<'a>,
         sides: &Sides<'a>,
-        window: &Range<u64>,
+        period: &Range<u64>,
     ) -> Result<Survey<'a>, TooLarge> {
-        let mut survey = Survey {
-            checks: Vec::new(),
-            observations: Observations::new(case.ledger, window.clone()),
-            is_partial: sides.is_partial,
-        };
-        if survey.observations.is_too_large(case.ledger) {
+        let survey = Survey::plan_from(period.start, case, sides, period)?;
+        Ok(Survey {
+            lacks_look_back: true,
+            ..survey
+        })
+    }
+
+    /// Plans to observe the days before the period too, because a register that is absent from it would otherwise be unknown. `None`
+    /// if that is too much.
+    pub(super) fn plan_with_look_back(
+        case: &Case<'a>,
+        sides: &Sides<'a>,
+        period: &Range<u64>,
+    ) -> Option<Survey<'a>> {
+        let day = case.time.day();
+        let length = (period.end - period.start).clamp(day, MAX_LOOK_BACK_DAYS * day);
+        let earlier = period.start.saturating_sub(length)..period.start;
+
+        let mut survey = Survey::plan_from(earlier.start, case, sides, period).ok()?;
+        if survey.checks.len() > max_meters(&(earlier.start..period.end)) {
+            return None;
+        }
+        survey.watch_private_meters(&case.for_period(earlier));
+        Some(survey)
+    }
+
+    fn plan_from(
+        start: u64,
+        case: &Case<'a>,
+        sides: &Sides<'a>,
+        period: &Range<u64>,
+    ) -> Result<Survey<'a>, TooLarge> {
+        let mut observations = Observations::new(case.ledger, start..period.end, case.time.days_of(period));
+        if observations.is_too_large(case.ledger) {
             return Err(TooLarge);
         }
 
-        let max_meters = MAX_WORK / window.clone().count().max(MIN_METER_WORK);
-        let mut budget = Budget(max_meters);
-        for dependency in &sides.dependencies {
-            if survey.add(case, sides, dependency, &mut budget).is_err() {
-                survey.is_partial = true;
-                break;
-            }
+        let (checks, outcome) = find_checks(case, sides, period);
+        let window = EpochSet::from(observations.window());
+        for Check { meter, .. } in &checks {
+            // Its other epochs help to recognise its registers and nights, but must not show through if they are private.
+            let epochs = if meter.is_readable { &window } else { &meter.epochs };
+            observations.watch_meter(meter.number, epochs);
         }
 
         // The asset's energy serves only the notes on dates, for which some of its meters will do.
-        let period = EpochSet::from(case.period.clone());
-        let (own, _) = descend(case, case.asset, period, &mut Budget(max_meters), |_, epochs| {
-            epochs
-        });
+        let billed = EpochSet::from(case.period.clone());
+        let mut budget = Budget(max_meters(period));
+        let (own, _) = descend(case, case.asset, billed, &mut budget, |_, epochs| epochs);
         for meter in own {
-            survey.observations.watch_energy(meter.number, &meter.epochs);
+            observations.watch_energy(meter.number, &meter.epochs);
         }
 
+        let mut survey = Survey {
+            period: period.clone(),
+            checks,
+            observations,
+            is_partial: sides.is_partial || outcome.is_err(),
+            lacks_look_back: false,
+        };
         survey.watch_caps(case);
         Ok(survey)
     }
 
-    fn add(
-        &mut self,
-        case: &Case<'a>,
-        sides: &Sides<'a>,
-        dependency: &Dependency<'a>,
-        budget: &mut Budget,
-    ) -> Result<(), Exhausted> {
-        let hidden_rivals = sides.hidden_rivals.get(dependency.side);
+    /// Adds those earlier epochs of unreadable meters that the reader's diagnosis of the earlier period would examine.
+    fn watch_private_meters(&mut self, earlier: &Case<'a>) {
+        let private = self.checks.iter().filter(|check| !check.meter.is_readable);
+        let private = BTreeSet::from_iter(private.map(|check| check.meter.number));
+        if private.is_empty() {
+            return;
+        }
+
+        let sides = Sides::of(earlier, &earlier.period);
+        let (checks, outcome) = find_checks(earlier, &sides, &earlier.period);
+        self.lacks_look_back = sides.is_partial || outcome.is_err();
+        for Check { meter, .. } in checks {
+            if private.contains(&meter.number) {
+                self.observations.watch_meter(meter.number, &meter.epochs);
+            }
+        }
+    }
+
+    fn watch_caps(&mut self, case: &Case<'_>) {
+        // Resealing a capped pool moves its shares each time, so that is never advised.
+        for deal in &case.deals {
+            if deal.cap_has_room() == Some(true) && !deal.is_in_pool() {
+                caps::watch(case, deal, &mut self.observations);
+            }
+        }
+    }
+}
+
+fn max_meters(window: &Range<u64>) -> usize {
+    MAX_WORK / window.clone().count().max(MIN_METER_WORK)
+}
+
+/// Lists the meters at and below all sides, as far as the budget for this period allows.
+fn find_checks<'a>(
+    case: &Case<'a>,
+    sides: &Sides<'a>,
+    period: &Range<u64>,
+) -> (Vec<Check<'a>>, Result<(), Exhausted>) {
+    let mut budget = Budget(max_meters(period));
+    let mut checks = Vec::new();
+    for dependency in &sides.dependencies {
         let restrict = |below: &AssetId, epochs: EpochSet| {
             // A house may sell to the flats below it. Their gaps must not show as those of the house.
-            if hidden_rivals.is_some_and(|rivals| rivals.contains(below)) {
+            if sides.is_hidden_rival(dependency, below) {
                 return EpochSet::default();
             }
             match sides.epochs.get(below) {
@@ -105,41 +179,28 @@ impl<'a> Survey<'a> {
                 None => epochs,
             }
         };
-        let (meters, outcome) = descend(case, dependency.side, dependency.epochs.clone(), budget, restrict);
+        let (meters, outcome) = descend(
+            case,
+            dependency.side,
+            dependency.epochs.clone(),
+            &mut budget,
+            restrict,
+        );
 
-        let window = EpochSet::from(self.observations.window());
         for meter in meters {
-            // Its other epochs help to recognise its directions and nights, but must not show through if they are private.
-            if case.may_read(Part::Values, &meter.id) {
-                self.observations.watch_meter(meter.number, &window);
-            } else {
-                self.observations.watch_meter(meter.number, &meter.epochs);
-            }
-
             let needs_no_meter = meter.is_group || sides.resellers.contains(&meter.id);
-            self.checks.push(Check {
+            checks.push(Check {
                 is_expected: case.ledger.has_reported(&meter.id) || !needs_no_meter,
                 side: dependency.side,
                 deal: dependency.deal,
                 meter,
             });
         }
-        outcome
-    }
-
-    fn watch_caps(&mut self, case: &Case<'_>) {
-        // Resealing a capped pool moves its shares each time, so that is never advised.
-        for deal in &case.deals {
-            if deal.cap_has_room() == Some(true)
-                && !deal.is_in_pool()
-                && let Some(owner) = case.ledger.asset_number(&deal.terms.asset)
-            {
-                for version in deal.ppa.versions() {
-                    self.observations.watch_cap(owner, &version.id);
-                }
-            }
+        if outcome.is_err() {
+            return (checks, outcome);
         }
     }
+    (checks, Ok(()))
 }
 
 /// Lists an asset and those below it, as far as the budget allows. `restrict` chooses among the epochs in which one is linked.
@@ -185,6 +246,7 @@ fn descend(
 
         meters.push(Meter {
             number,
+            is_readable: case.may_read(Part::Values, &id),
             id,
             name,
             epochs,

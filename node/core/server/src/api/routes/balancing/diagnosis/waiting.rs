@@ -112,7 +112,7 @@ pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> BTreeMap<&'a Contrac
 
 fn effects<'a>(case: &Case<'a>, action: &'a Action) -> Vec<Effect<'a>> {
     // A request without a date that needs another party applies from the epoch after its approval.
-    let next = case.current + 1;
+    let next = case.time.current + 1;
     let adding = |terms: &'a Terms| Effect {
         terms,
         epochs: terms.valid_from.map_or(next, Epoch::get)..expiry(terms),
@@ -167,7 +167,7 @@ fn confirming<'a>(case: &Case<'a>, id: &ContractId) -> Option<Effect<'a>> {
         && let Action::ProposeContract { terms, .. } = &agreement.proposal.action
         && terms.valid_from.is_none()
     {
-        epochs.start = case.current + 1;
+        epochs.start = case.time.current + 1;
     }
     Some(Effect {
         terms: ppa.terms(),

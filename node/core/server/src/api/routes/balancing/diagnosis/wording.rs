@@ -1,20 +1,23 @@
 //! Puts findings into words. The node does that, so that the command and the web page say the same.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 
 use billing::money::decimal;
 use ledger::ContractId;
-use protocol::id_text::quoted_id;
+use protocol::id_text::{quoted_id, shell_word};
 use protocol::response::books::diagnosis::Cause;
 
 use super::case::Case;
 use super::deal::Deal;
 use super::findings::Findings;
 use super::flaws::{Flawed, Flaws};
+use super::sides::Sides;
 use super::waiting::Waiting;
+use crate::api::reader::Part;
 use crate::base::epoch_set::EpochSet;
 
-/// The maximum number of assets that one cause names.
+/// The maximum number of assets or labels that one cause names.
 const MAX_NAMED: usize = 3;
 
 /// Shows when an epoch begins.
@@ -30,14 +33,28 @@ pub(super) enum Resealing {
     Unchecked,
 }
 
-/// The warnings about meter values, for each of the case's PPAs.
-pub(super) fn flaws(case: &Case<'_>, flaws: &Flaws<'_>, time: ShowTime<'_>) -> Vec<Vec<Cause>> {
+/// Whether a cap that is used up went to the earliest epochs with energy.
+#[derive(Clone, Copy)]
+pub(super) enum CapOrder {
+    Right,
+    Wrong,
+    Unchecked,
+}
+
+/// What is wrong with the meter values, and what wasn't checked, for each of the case's PPAs.
+pub(super) fn flaws(
+    case: &Case<'_>,
+    sides: &Sides<'_>,
+    flaws: &Flaws<'_>,
+    time: ShowTime<'_>,
+) -> Vec<Vec<Cause>> {
     let kinds = [
         (
             &flaws.missing,
             Cause::MISSING_VALUES,
             "lacks",
-            "They count as 0. Have them imported or sent, and then seal and bill again",
+            "They count as 0. Have them imported or sent, and then seal and bill again. For a register that has ended or began \
+             later, add its column with zeros to the meter's own file, or send 0 under its label",
         ),
         (
             &flaws.estimated,
@@ -49,7 +66,8 @@ pub(super) fn flaws(case: &Case<'_>, flaws: &Flaws<'_>, time: ShowTime<'_>) -> V
             &flaws.cleared,
             "cleared_values",
             "rests on cleared",
-            "Have the right values imported, or 0 if there was no energy, and then seal and bill again",
+            "Have the right values imported, or 0 if there was no energy, and then seal and bill again. If a label was \
+             a mistake, import the meter's own file again with --replace-label LABEL",
         ),
     ];
 
@@ -71,17 +89,68 @@ pub(super) fn flaws(case: &Case<'_>, flaws: &Flaws<'_>, time: ShowTime<'_>) -> V
         }
     }
 
-    if flaws.is_partial
+    if (flaws.is_partial || flaws.lacks_look_back)
         && let Some(place) = case
             .deals
             .iter()
             .position(|deal| deal.is_active_within(&case.period))
     {
-        let message = "the bill depends on too many meters or values to check them all, so only the nearest were checked. \
-                       A shorter period may help";
-        causes[place].push(Cause::warning("values_unchecked", message.to_owned()));
+        causes[place].push(too_large(flaws));
+    }
+
+    let mut dependencies = sides.dependencies.iter();
+    if let Some(first) = dependencies.find(|dependency| !case.may_read(Part::Whole, dependency.side)) {
+        causes[first.deal].push(unchecked_partners(case, sides));
     }
     causes
+}
+
+fn too_large(flaws: &Flaws<'_>) -> Cause {
+    if flaws.is_partial {
+        let message = "the bill depends on too many meters or values to check them all, so only the nearest were checked. \
+                       Bill a shorter period, or accept that with --strict in place of --complete";
+        return Cause::warning("values_unchecked", message.to_owned());
+    }
+
+    let message = "the bill depends on too many values to check the days before its period, so a register that is absent \
+                   throughout wasn't noticed";
+    Cause::note(Cause::REGISTERS_UNCHECKED, message.to_owned())
+}
+
+/// It must not depend on whether these sides have other PPAs, because that is private.
+fn unchecked_partners(case: &Case<'_>, sides: &Sides<'_>) -> Cause {
+    let all = sides.dependencies.iter().map(|dependency| dependency.side);
+    let unreadable = BTreeSet::from_iter(all.filter(|side| !case.may_read(Part::Whole, side)));
+
+    let message = format!(
+        "any PPAs between {} and assets that this key may not read weren't checked. Values that are missing there can change this bill",
+        names(unreadable.iter())
+    );
+    Cause::note(Cause::PARTNERS_UNCHECKED, message)
+}
+
+pub(super) fn used_up_cap(deal: &Deal<'_>, order: CapOrder) -> Cause {
+    let id = quoted_id(&deal.terms.id);
+    let total = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
+    let fact = format!("the PPA {id} has used up its lifetime cap of {total} kWh");
+
+    match order {
+        CapOrder::Right => Cause::note("cap_used_up", fact),
+        CapOrder::Unchecked => Cause::note(
+            "cap_used_up",
+            format!(
+                "{fact}, in the epochs that were sealed first. It wasn't checked whether those are the earliest"
+            ),
+        ),
+        CapOrder::Wrong => Cause::warning(
+            "cap_out_of_order",
+            format!(
+                "{fact}, but later epochs got energy that was due to earlier ones. Run `gridseal ppa end {} --from start`, add the \
+                 PPA and its price changes again under a new id, seal its whole term, and bill again",
+                shell_word(deal.terms.id.as_str())
+            ),
+        ),
+    }
 }
 
 pub(super) fn waiting(id: &ContractId, waiting: Waiting) -> Cause {
@@ -167,14 +236,6 @@ pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: Sh
             causes.push(Cause::note(Cause::DATES, message));
         }
     }
-
-    if deal.cap_has_room() == Some(false) && deal.is_active_within(&case.period) {
-        let total = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
-        let message = format!(
-            "the PPA {id} has used up its lifetime cap of {total} kWh, in the epochs that were sealed first"
-        );
-        causes.push(Cause::note("cap_used_up", message));
-    }
     causes
 }
 
@@ -184,6 +245,9 @@ fn list(deal: &Deal<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
         let mut name = quoted_id(&one.name);
         if one.name != *one.side {
             name += &format!(" below {}", quoted_id(one.side));
+        }
+        if !one.labels.is_empty() {
+            name += &format!(" (labelled {})", names(one.labels.iter()));
         }
         if one.side != deal.seller && one.side != deal.buyer {
             name += ", which can affect it through other PPAs,";
@@ -195,6 +259,15 @@ fn list(deal: &Deal<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
         parts.push(format!("{} more", flawed.len() - MAX_NAMED));
     }
     parts.join("; and of ")
+}
+
+fn names(all: impl ExactSizeIterator<Item = impl Display>) -> String {
+    let more = all.len().saturating_sub(MAX_NAMED);
+    let named = Vec::from_iter(all.take(MAX_NAMED).map(quoted_id)).join(", ");
+    if more == 0 {
+        return named;
+    }
+    format!("{named} or {more} more")
 }
 
 fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
