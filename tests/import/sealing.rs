@@ -57,6 +57,18 @@ impl Node {
 }
 
 #[test]
+fn first_seals_share_blocks_and_corrections_do_not() {
+    let node = Node::start();
+    node.0.wait_until_rules_are_known();
+    assert_eq!(node.seal(&two_meters("0.100"))[3], 200);
+    let first = node.0.certified(&[1], 1).len();
+    assert!(first < 200, "{first} blocks");
+
+    assert_eq!(node.seal(&two_meters("0.090"))[3], 200);
+    assert_eq!(node.0.certified(&[1], 1).len(), first + 200);
+}
+
+#[test]
 fn a_lifetime_cap_is_spent_on_the_earliest_epochs() {
     let node = Node::start();
     node.add_contract(Some(100 * 60 + 7));

@@ -573,7 +573,8 @@ fn envelopes_of(entry: &Entry) -> &[Envelope] {
         | Body::Tick {}
         | Body::Jump {}
         | Body::Checkpoint {}
-        | Body::EmptyBlock {} => &[],
+        | Body::EmptyBlock {}
+        | Body::CompactArchive {} => &[],
     }
 }
 

@@ -194,6 +194,7 @@ impl<'a> Narrator<'a> {
             Body::Jump {} => "The clock advanced after an outage.",
             Body::Checkpoint {} => "A checkpoint was taken.",
             Body::EmptyBlock {} => "An empty block was requested for the new voters to sign.",
+            Body::CompactArchive {} => "Compact archive tables were switched on.",
             Body::Attestations { .. } => return Some(signatures(applied)),
         };
         Some(text.to_owned())

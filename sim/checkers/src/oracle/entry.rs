@@ -414,6 +414,11 @@ impl Reader<'_> {
                 let body = Body::EmptyBlock;
                 return (version == 7).then_some(Entry { at, body });
             }
+            // Switching on compact archive tables changes no result either.
+            8 => {
+                let body = Body::Attestations(Vec::new());
+                return (version == 9).then_some(Entry { at, body });
+            }
             _ => return None,
         };
         // The version must be exactly the lowest that supports the entry's content.

@@ -96,6 +96,10 @@ impl Ledger {
                 }
             }
             Body::Checkpoint {} => {}
+            Body::CompactArchive {} => {
+                // A later entry must not change the layout of groups that some nodes have already written.
+                self.compact_since.get_or_insert(index);
+            }
             Body::EmptyBlock {} => {
                 if self.needs_empty_block() {
                     work.applied.block = Some(self.make_block(index, Vec::new()));

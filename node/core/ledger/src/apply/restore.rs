@@ -20,9 +20,10 @@ use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceTable;
 use crate::state::rules_version::Rules;
 use crate::state::snapshot::{
-    BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RECORDS,
-    BEFORE_REPLACEMENTS, BEFORE_RULES, BEFORE_RULES_5, BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST,
-    SnapshotError, VERSION, decode_stored, inconsistent, restore_clearings, restore_seals,
+    BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_COMPACT_ARCHIVE, BEFORE_GENERATIONS, BEFORE_GROUPS,
+    BEFORE_READINGS, BEFORE_RECORDS, BEFORE_REPLACEMENTS, BEFORE_RULES, BEFORE_RULES_5, BEFORE_SAFEGUARDS,
+    Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_clearings,
+    restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +44,8 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if self.replacements.in_use => VERSION,
+            _ if self.compact_since.is_some() => VERSION,
+            _ if self.replacements.in_use => BEFORE_COMPACT_ARCHIVE,
             _ if self.in_force.rules >= Rules::Five => BEFORE_REPLACEMENTS,
             _ if self.has_limits() => BEFORE_RULES_5,
             _ if !self.records.is_empty() => BEFORE_BUDGETS,
@@ -112,6 +114,10 @@ impl Ledger {
         }
         if version > BEFORE_REPLACEMENTS {
             self.replacements.signatures.encode(&mut behind);
+        }
+        if let Some(index) = self.compact_since {
+            self.replacements.in_use.encode(&mut behind);
+            index.encode(&mut behind);
         }
         Captured {
             out,
@@ -271,6 +277,10 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     if version > BEFORE_REPLACEMENTS {
         ledger.replacements.in_use = true;
         ledger.replacements.signatures = Canonical::decode(from)?;
+    }
+    if version > BEFORE_COMPACT_ARCHIVE {
+        ledger.replacements.in_use = Canonical::decode(from)?;
+        ledger.compact_since = Some(Canonical::decode(from)?);
     }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));

@@ -12,11 +12,14 @@ use crate::log::genesis::Genesis;
 pub const VERSION: u8 = 1;
 /// The newest entry version that this build supports. Version 2 may be written at any time, because every node with peer protocol 4 reads
 /// it. Later versions may be written only to found a cluster, or once all members support them.
-pub const NEWEST: u8 = 8;
+pub const NEWEST: u8 = 9;
 /// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
 /// The entry version of [`Body::EmptyBlock`], which is valid under all rules.
 pub const EMPTY_BLOCK_VERSION: u8 = 7;
+/// The entry version of [`Body::CompactArchive`], which is valid under all rules.
+#[doc(hidden)]
+pub const COMPACT_ARCHIVE_VERSION: u8 = 9;
 
 /// A log entry: the leader's timestamp and a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,6 +63,8 @@ pub enum Body {
     Checkpoint {},
     /// Adds a block without seals if [one is needed](crate::Ledger::needs_empty_block). It clears no book.
     EmptyBlock {},
+    /// Lets the small groups of epochs that are sealed from now on be archived as compact tables. It changes no result.
+    CompactArchive {},
 }
 
 canonical_enum!(Body {
@@ -71,6 +76,7 @@ canonical_enum!(Body {
     5 => Jump {},
     6 => Checkpoint {},
     7 => EmptyBlock {},
+    8 => CompactArchive {},
 });
 
 impl Body {
@@ -128,6 +134,7 @@ impl Entry {
             Body::Jump {} => JUMP_VERSION,
             Body::Checkpoint {} => LIMITS_VERSION,
             Body::EmptyBlock {} => EMPTY_BLOCK_VERSION,
+            Body::CompactArchive {} => COMPACT_ARCHIVE_VERSION,
             _ => VERSION,
         }
     }

@@ -27,8 +27,9 @@
 //! | 11 | appends the data of rules 4: the digests of archived epochs, the keys' limits and usage, the markets; each book ends with its clearings |
 //! | 12 | appends the data of rules 5: suspended members, each meter's first epoch; the rules in force end with the epochs that were sealed before them |
 //! | 13 | the map from later versions to their PPAs precedes the assets; appends the versions' envelopes |
+//! | 14 | appends whether a replacement was ever admitted, which version 13 implies, and the index from which the archive is compact |
 //!
-//! A ledger is written in the oldest of versions 3 to 13 that can represent it.
+//! A ledger is written in the oldest of versions 3 to 14 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -52,8 +53,10 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The newest snapshot format version.
-pub const VERSION: u8 = 13;
+pub const VERSION: u8 = 14;
 
+/// The version that is written from the first replacement of a contract, until the archive is compact.
+pub(crate) const BEFORE_COMPACT_ARCHIVE: u8 = 13;
 /// The version that is written under rules 5, until the first replacement of a contract.
 pub(crate) const BEFORE_REPLACEMENTS: u8 = 12;
 /// The version that is written under rules 4.

@@ -8,11 +8,11 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use ledger::Ledger;
-use ledger::state::archive::{ArchiveFile, ArchiveTask, ArchivedEpoch, Extent};
+use ledger::state::archive::{ArchiveFile, ArchiveTask, ArchivedEpoch};
 use raft::{Attachment, AttachmentGuard, Priority, Replica, Role};
 use tokio::sync::{oneshot, watch};
 
-use super::format::{self, Names};
+use super::format::{self, Grouped, Names};
 use super::{Archive, PendingEviction, file, group};
 use crate::runtime::status;
 
@@ -31,7 +31,7 @@ struct Unwritten {
     /// Its position in the batch.
     position: usize,
     /// The part of it that its group's files have.
-    grouped: Option<Extent>,
+    grouped: Option<Grouped>,
 }
 
 impl Archive {
@@ -118,7 +118,7 @@ impl Archive {
 
                 let group = ledger.group_of(archived.epoch());
                 files.push(group.map(|(files, _)| files.to_vec()).unwrap_or_default());
-                let grouped = group.map(|(_, part)| part.extent);
+                let grouped = group.map(|(files, part)| Grouped::of(files, part));
                 unwritten.push(Unwritten { position, grouped });
             }
 
@@ -130,7 +130,7 @@ impl Archive {
         // The group's files may have all of an epoch. Finding that out takes hashing, so the ledger is unlocked first.
         unwritten.retain(|one| {
             one.grouped
-                .is_none_or(|grouped| grouped != Extent::of(&epochs[one.position]))
+                .is_none_or(|grouped| !grouped.has_all_of(&epochs[one.position]))
         });
 
         let epochs: Arc<[ArchivedEpoch]> = epochs.into();
@@ -177,17 +177,19 @@ impl Archive {
     /// Writes a group as it was planned, and evicts those of its epochs that haven't changed since.
     async fn archive_group(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<()> {
         let mut epochs = self.scan(epochs, pace).await?;
-        {
+        let is_compact = {
             let ledger = status::read(&self.ledger);
             epochs.iter_mut().for_each(|archived| ledger.add_leaves(archived));
-        }
+            ledger.is_compact_group(&epochs)
+        };
         let epochs: Arc<[ArchivedEpoch]> = epochs.into();
         let (names, shared, cluster) = (
             self.names(&epochs, pace).await?,
             Arc::clone(&epochs),
             self.cluster,
         );
-        let encoded = raft::spawn_background(pace, move || group::encode(&shared, cluster, &names)).await??;
+        let encode = move || group::encode(&shared, is_compact, cluster, &names);
+        let encoded = raft::spawn_background(pace, encode).await??;
 
         // Check that the group is still due: a snapshot installed meanwhile may have archived these epochs in other files.
         if status::read(&self.ledger).is_next_group(&epochs) {

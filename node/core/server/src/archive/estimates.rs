@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use bytes::Bytes;
 use ledger::model::estimate::Estimates;
 use ledger::state::archive::Row;
 use ledger::{AssetId, Epoch, Label, Ledger, Statement};
 use raft::AttachmentError;
 
+use super::content::Content;
 use super::pass::EpochData;
 use super::{Archive, format};
 
@@ -37,12 +37,12 @@ impl Archive {
         &self,
         asked: &AssetEpochs,
         epoch: Epoch,
-        contents: &[Bytes],
+        contents: &[Content],
         found: &mut AssetEpochs,
     ) -> io::Result<()> {
         let mut rows = Vec::<(Row, Option<Label>)>::new();
         for [statements, _] in contents.as_chunks::<2>().0 {
-            rows.extend(format::rows(&format::open(statements, "statements", epoch)?)?);
+            rows.extend(format::rows(&statements.open("statements", epoch)?)?);
         }
         let mut places = BTreeMap::<u32, Vec<usize>>::new();
         for (place, (row, _)) in rows.iter().enumerate() {

@@ -5,17 +5,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use gridseal_table::Table;
-use ledger::state::archive::{ArchiveFile, ArchivedEpoch, Extent, GroupPart, Slice};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, GroupPart, Slice};
 use ledger::{Digest, Epoch, Ledger};
 use parking_lot::RwLock;
 use raft::Attachment;
 use sha256::Sha256;
 
-use super::format::{self, Names};
+use super::content::{CompactTable, Content};
+use super::format::{self, Grouped, Names};
 use super::group;
+use super::source::attachment;
 
 /// The contents of files, by their SHA-256.
 type Contents = BTreeMap<Digest, Bytes>;
@@ -87,8 +90,13 @@ impl FileSet {
     /// Gives the ledger the digests that these epochs lack.
     pub(crate) fn add_digests(&self, ledger: &RwLock<Ledger>, contents: &Contents) -> io::Result<()> {
         let bounds = ledger.read().bounds();
+        let compact = self.compact_tables(contents)?;
         for stored in self.epochs.iter().filter(|stored| stored.lacks_digest()) {
-            let archived = format::decode(stored.epoch, bounds, &self.tables(stored, contents))?;
+            let archived = format::decode(
+                stored.epoch,
+                bounds,
+                &self.tables(stored, compact.as_deref(), contents),
+            )?;
             ledger
                 .write()
                 .add_epoch_digest(&archived, &[&self.group[..], &stored.own[..]].concat());
@@ -96,35 +104,58 @@ impl FileSet {
         Ok(())
     }
 
-    /// An epoch's slices of the group's files, then its own files.
-    fn tables(&self, stored: &StoredEpoch, contents: &Contents) -> Vec<Bytes> {
-        let slices = stored
-            .part
-            .iter()
-            .flat_map(|part| self.group.iter().zip(&part.slices));
+    fn is_compact(&self) -> bool {
+        let mut parts = self.epochs.iter().flat_map(|stored| &stored.part);
+        parts.any(|part| part.is_compact(&self.group))
+    }
+
+    /// The group's tables if it is compact.
+    fn compact_tables(&self, contents: &Contents) -> io::Result<Option<Vec<Content>>> {
+        if !self.is_compact() {
+            return Ok(None);
+        }
+
+        let mut tables = Vec::new();
+        for file in &self.group {
+            let table = CompactTable::decode(contents[&file.digest].clone())?;
+            tables.push(Content::Compact(Arc::new(table)));
+        }
+        Ok(Some(tables))
+    }
+
+    /// An epoch's tables in the group's files, then its own files.
+    fn tables(&self, stored: &StoredEpoch, compact: Option<&[Content]>, contents: &Contents) -> Vec<Content> {
+        let mut tables = compact.map(<[Content]>::to_vec).unwrap_or_else(|| {
+            let slices = stored
+                .part
+                .iter()
+                .flat_map(|part| self.group.iter().zip(&part.slices));
+            let slices = slices.map(|(file, slice)| table(&contents[&file.digest], slice));
+            slices.map(Content::Own).collect()
+        });
+
         let own = stored.own.iter().map(|file| contents[&file.digest].clone());
-        slices
-            .map(|(file, slice)| table(&contents[&file.digest], slice))
-            .chain(own)
-            .collect()
+        tables.extend(own.map(Content::Own));
+        tables
     }
 
     /// Checks the files against a certified ledger that nothing else uses.
     pub(crate) fn check(&self, shared: &RwLock<Ledger>, contents: &Contents) -> io::Result<()> {
         let ledger = shared.read();
+        let compact = self.compact_tables(contents)?;
         let mut grouped = Vec::new();
         for stored in &self.epochs {
-            let decode = |tables: &[Bytes]| format::decode(stored.epoch, ledger.bounds(), tables);
-            let extent = stored.part.as_ref().map(|part| part.extent);
+            let decode = |tables: &[Content]| format::decode(stored.epoch, ledger.bounds(), tables);
+            let in_group = stored.part.as_ref().map(|part| Grouped::of(&self.group, part));
             let encode = |whole: &ArchivedEpoch| {
                 format::encode(
                     whole,
-                    extent,
+                    in_group,
                     ledger.cluster(),
                     &names(std::slice::from_ref(whole), shared),
                 )
             };
-            let mut tables = self.tables(stored, contents);
+            let mut tables = self.tables(stored, compact.as_deref(), contents);
             let read = decode(&tables)?;
             match ledger.resident_epoch(stored.epoch) {
                 None => ledger.check_archived(&read).map_err(io::Error::other)?,
@@ -133,8 +164,12 @@ impl FileSet {
                 Some(resident) => {
                     let mut resident = resident.scan();
                     ledger.add_leaves(&mut resident);
-                    if extent != Some(Extent::of(&resident)) {
-                        tables.extend(encode(&resident)?.into_iter().map(|(_, content)| content));
+                    if !in_group.is_some_and(|in_group| in_group.has_all_of(&resident)) {
+                        tables.extend(
+                            encode(&resident)?
+                                .into_iter()
+                                .map(|(_, bytes)| Content::Own(bytes)),
+                        );
                     }
                     ensure(
                         decode(&tables)?.digest() == resident.digest(),
@@ -148,23 +183,26 @@ impl FileSet {
                 continue;
             }
             // Builds without archive groups numbered the labels across all epochs, so that column may differ in an ungrouped file.
-            let ignored = extent.is_none().then_some("subject_number");
+            let ignored = in_group.is_none().then_some("subject_number");
             compare(&stored.own, &encode(&read)?, contents, ignored)?;
-            if extent.is_some() {
+            if in_group.is_some() {
                 grouped.push(decode(&tables[..self.group.len()])?);
             }
         }
-        match grouped.is_empty() {
-            true => Ok(()),
-            false => self.compare_group(
-                &group::encode(&grouped, ledger.cluster(), &names(&grouped, shared))?,
-                contents,
-            ),
+        if grouped.is_empty() {
+            return Ok(());
         }
+
+        let is_compact = ledger.is_compact_group(&grouped);
+        ensure(is_compact == compact.is_some(), "the layout of a group")?;
+        let expected = group::encode(&grouped, is_compact, ledger.cluster(), &names(&grouped, shared))?;
+        self.compare_group(&expected, contents)
     }
 
     fn compare_group(&self, expected: &group::Encoded, contents: &Contents) -> io::Result<()> {
         compare(&self.group, &expected.files, contents, None)?;
+
+        let is_compact = self.is_compact();
         for (stored, expected_part) in self.epochs.iter().zip(&expected.parts) {
             let part = stored
                 .part
@@ -172,6 +210,12 @@ impl FileSet {
                 .filter(|part| part.extent == expected_part.extent);
             let part = part.ok_or_else(|| io::Error::other("the extent of an epoch is wrong"))?;
             for (place, (file, slice)) in self.group.iter().zip(&part.slices).enumerate() {
+                if is_compact {
+                    let whole = group::compact_slice(&attachment(file), self.epochs.len());
+                    ensure(*slice == whole, "the slice of an epoch")?;
+                    continue;
+                }
+
                 let ((expected_file, expected_content), expected_slice) =
                     (&expected.files[place], &expected_part.slices[place]);
                 if file.digest.0 == expected_file.digest && slice == expected_slice {
@@ -217,7 +261,9 @@ fn same_table(found: &Bytes, expected: &Bytes, ignored: Option<&str>) -> io::Res
     }
     let (found, expected) = (Table::open(found.clone())?, Table::open(expected.clone())?);
     let same_note = |key: &&str| found.metadata(key) == expected.metadata(key);
-    Ok(["format", "table", "cluster", "rest"].iter().all(same_note)
+    Ok(["format", "table", "cluster", "rest", "rests", "leaves"]
+        .iter()
+        .all(same_note)
         && found.has_rows_of(&expected, ignored)?)
 }
 

@@ -8,6 +8,7 @@ use ledger::checkpoint::forgery;
 use parking_lot::RwLock;
 use raft::{AttachmentReader, Attachments, Outgoing};
 
+use super::compact_cache::CompactCache;
 use super::file;
 use super::format::{self, Names};
 use super::source::Source;
@@ -23,9 +24,10 @@ pub(crate) async fn forge(
     let _held = store.hold(genuine);
     let (cluster, mut epochs) = (ledger.cluster(), Vec::new());
     let archived: Vec<_> = ledger.archived_epochs().map(|(epoch, _)| epoch).collect();
+    let cache = CompactCache::default();
     for epoch in archived {
         let sources = Source::all(&ledger, epoch).unwrap_or_default();
-        let tables = Source::read_all(&sources, store, AttachmentReader::Guest)
+        let tables = Source::read_all(&sources, store, &cache, AttachmentReader::Guest)
             .await
             .map_err(io::Error::other)?;
         epochs.push(format::decode(epoch, ledger.bounds(), &tables)?);

@@ -17,7 +17,7 @@
 //!
 //! Most epochs have these files only as parts of their [group](super::group)'s. When such an epoch changes, it gets a supplement,
 //! `EEEEEEEEEEEEE-late-statements-…` and `…-late-seals-…`: the same tables with only the rows that the group lacks. Its `rest` and
-//! frontiers supersede the group's.
+//! frontiers supersede the group's, but `rest` doesn't repeat the leaves that a compact group has.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -27,13 +27,13 @@ use std::sync::OnceLock;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use gridseal_table::{BATCH, File, Layout, Table, Text, Writer, batches, shared_texts};
+use gridseal_table::{BATCH, File, Layout, Text, Writer, batches, shared_texts};
 use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::merkle::Frontier;
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
 use ledger::model::statement::MeterSide;
-use ledger::state::archive::{ArchivedEpoch, Extent, Row, SealRow};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, Extent, GroupPart, Row, SealRow};
 use ledger::state::journal::SealRecord;
 use ledger::state::snapshot::Bounds;
 use ledger::{ClusterId, Digest, Epoch, Label, Ledger};
@@ -41,13 +41,13 @@ use parking_lot::RwLock;
 use raft::Attachment;
 use sha256::Sha256;
 
+use super::content::{Content, EPOCH_FORMAT, EpochTable};
+
 /// Rows per row group. One group at a time is held in memory twice.
 const GROUP: usize = 1 << 14;
 
 /// The size of an epoch's files from which decoding them is worth a second thread.
 const PARALLEL_BYTES: usize = 1 << 20;
-
-const FORMAT: &str = "1";
 
 /// The tables of an epoch, in the order of its files.
 pub(super) const TABLES: [&str; 2] = ["statements", "seals"];
@@ -104,13 +104,40 @@ const SEAL_BYTES: usize = 512;
 /// The corresponding bound for page headers and footers, in bytes.
 const FOOTER_BYTES: usize = 8192;
 
+/// The metadata of a table.
+type Notes = Vec<(&'static str, String)>;
+
+/// What a group's files hold of an epoch.
+#[derive(Clone, Copy)]
+pub(super) struct Grouped {
+    extent: Extent,
+    is_compact: bool,
+}
+
+impl Grouped {
+    pub(super) fn of(files: &[ArchiveFile], part: &GroupPart) -> Grouped {
+        Grouped {
+            extent: part.extent,
+            is_compact: part.is_compact(files),
+        }
+    }
+
+    /// Whether the epoch needs no supplement.
+    pub(super) fn has_all_of(self, archived: &ArchivedEpoch) -> bool {
+        if self.is_compact {
+            return self.extent == Extent::compact(archived);
+        }
+        self.extent == Extent::of(archived)
+    }
+}
+
 /// Both files of an epoch; or of its supplement, if its group holds it up to `grouped`.
 ///
 /// # Errors
 /// Returns any error from the encoder.
 pub(super) fn encode(
     archived: &ArchivedEpoch,
-    grouped: Option<Extent>,
+    grouped: Option<Grouped>,
     cluster: ClusterId,
     names: &Names,
 ) -> io::Result<Vec<(Attachment, Bytes)>> {
@@ -138,27 +165,42 @@ pub(super) fn layouts() -> io::Result<&'static [Layout; 2]> {
     Ok(LAYOUTS.get_or_init(|| layouts))
 }
 
-/// Sizes that an epoch's [`TABLES`] rarely exceed.
-pub(super) fn capacities(archived: &ArchivedEpoch) -> [usize; 2] {
-    [
-        archived.len() * STATEMENT_BYTES,
-        archived.seal_count() * SEAL_BYTES,
-    ]
-    .map(|rows| rows + FOOTER_BYTES)
+/// A size that one of the [`TABLES`] of these epochs rarely exceeds.
+pub(super) fn capacity(epochs: &[ArchivedEpoch], table: usize) -> usize {
+    let bytes = |archived: &ArchivedEpoch| {
+        let rows = [
+            archived.len() * STATEMENT_BYTES,
+            archived.seal_count() * SEAL_BYTES,
+        ];
+        rows[table] + FOOTER_BYTES
+    };
+    epochs.iter().map(bytes).sum()
 }
 
 /// The contents of an epoch's or a supplement's files.
 pub(super) fn tables(
     layouts: &[Layout; 2],
     archived: &ArchivedEpoch,
-    grouped: Option<Extent>,
+    grouped: Option<Grouped>,
     cluster: ClusterId,
     names: &Names,
 ) -> io::Result<[File; 2]> {
-    let skipped = usize::try_from(grouped.map_or(0, |extent| extent.statements)).map_err(io::Error::other)?;
+    let extent = grouped.map(|grouped| grouped.extent);
+    let skipped = usize::try_from(extent.map_or(0, |extent| extent.statements)).map_err(io::Error::other)?;
+    let block = extent.map(|extent| extent.block);
+    let rest = match grouped {
+        Some(grouped) if grouped.is_compact => archived.rest_after(grouped.extent.block),
+        _ => archived.rest(),
+    };
+
+    let statement_notes = notes("statements", cluster, archived.epoch());
+    let mut seal_notes = notes("seals", cluster, archived.epoch());
+    seal_notes.push(("rest", BASE64_STANDARD.encode(rest)));
+
+    let epochs = std::slice::from_ref(archived);
     Ok([
-        statements(&layouts[0], archived, skipped, cluster, names)?,
-        seals(&layouts[1], archived, grouped.map(|extent| extent.block), cluster)?,
+        statements(&layouts[0], epochs, skipped, statement_notes, names)?,
+        seals(&layouts[1], epochs, block, seal_notes)?,
     ])
 }
 
@@ -172,9 +214,9 @@ pub(super) fn named(prefix: &str, table: &str, content: Bytes) -> (Attachment, B
     (attachment, content)
 }
 
-fn notes(table: &str, cluster: ClusterId, epoch: Epoch) -> Vec<(&'static str, String)> {
+fn notes(table: &str, cluster: ClusterId, epoch: Epoch) -> Notes {
     vec![
-        ("format", FORMAT.to_owned()),
+        ("format", EPOCH_FORMAT.to_owned()),
         ("table", table.to_owned()),
         ("cluster", cluster.to_string()),
         ("epoch", epoch.to_string()),
@@ -271,72 +313,73 @@ impl<T> NumberTable<T> {
     }
 }
 
-/// The statements after the first `skipped`.
-fn statements(
+/// One table of these epochs' statements, after the first `skipped` of each.
+pub(super) fn statements(
     layout: &Layout,
-    archived: &ArchivedEpoch,
+    epochs: &[ArchivedEpoch],
     skipped: usize,
-    cluster: ClusterId,
+    notes: Notes,
     names: &Names,
 ) -> io::Result<File> {
-    let epoch = epoch_number(archived.epoch());
     let kind = |row: &Row| Text::from(Bytes::from_static(row.kind_name().as_str().as_bytes()));
-    let out = Vec::with_capacity(capacities(archived)[0]);
-    let mut writer = Writer::with(layout, notes("statements", cluster, archived.epoch()), out)?;
-    for rows in batches(archived.rows().skip(skipped), GROUP) {
-        let signed = || rows.iter().map(|row| row.signed());
+    let out = Vec::with_capacity(capacity(epochs, 0));
+    let mut writer = Writer::with(layout, notes, out)?;
+
+    let all = epochs
+        .iter()
+        .flat_map(|archived| archived.rows().skip(skipped).map(move |row| (archived, row)));
+    for batch in batches(all, GROUP) {
+        let rows = || batch.iter().map(|(_, row)| row);
+        let signed = || rows().map(|row| row.signed());
         writer.group(|group| {
-            group.longs(rows.iter().map(|row| row.index.cast_signed()))?;
-            group.numbers(rows.iter().map(|row| row.position))?;
+            group.longs(rows().map(|row| row.index.cast_signed()))?;
+            group.numbers(rows().map(|row| row.position))?;
             group.texts(signed().map(|row| names.asset(row.from)))?;
             group.texts(signed().map(|row| names.asset(row.to)))?;
-            group.longs(rows.iter().map(|_| epoch))?;
+            group.longs(batch.iter().map(|(archived, _)| epoch_number(archived.epoch())))?;
             group.longs(signed().map(|row| row.energy))?;
             group.longs(signed().map(|row| row.co2eq))?;
-            group.texts(rows.iter().map(kind))?;
+            group.texts(rows().map(kind))?;
             let mut labels = BTreeMap::new();
-            group.optional_texts(rows.iter().map(|row| {
+            group.optional_texts(batch.iter().map(|(archived, row)| {
                 let label = archived.label(row)?;
                 let text = labels
-                    .entry(row.subject)
+                    .entry((archived.epoch(), row.subject))
                     .or_insert_with(|| Text::from(label.as_str()));
                 Some(text.clone())
             }))?;
-            group.optional_texts(rows.iter().map(|row| {
+            group.optional_texts(rows().map(|row| {
                 row.meter().map(|side| match side {
                     MeterSide::From => names.asset(row.from),
                     MeterSide::To => names.asset(row.to),
                 })
             }))?;
-            group.optional_texts(
-                rows.iter()
-                    .map(|row| names.contract(row).map(|(id, _)| id.clone())),
-            )?;
-            group.optional_longs(rows.iter().map(|row| {
+            group.optional_texts(rows().map(|row| names.contract(row).map(|(id, _)| id.clone())))?;
+            group.optional_longs(rows().map(|row| {
                 let (_, terms) = names.contract(row)?;
                 row.value(terms)
             }))?;
             group.numbers(signed().map(|row| row.from))?;
             group.numbers(signed().map(|row| row.to))?;
-            group.numbers(rows.iter().map(|row| u32::from(row.kind)))?;
-            group.numbers(rows.iter().map(|row| row.subject))
+            group.numbers(rows().map(|row| u32::from(row.kind)))?;
+            group.numbers(rows().map(|row| row.subject))
         })?;
     }
     writer.into_file()
 }
 
-/// The seals in blocks after `block`.
-fn seals(
+/// One table of these epochs' seals in blocks after `block`.
+pub(super) fn seals(
     layout: &Layout,
-    archived: &ArchivedEpoch,
+    epochs: &[ArchivedEpoch],
     block: Option<u64>,
-    cluster: ClusterId,
+    notes: Notes,
 ) -> io::Result<File> {
-    let mut notes = notes("seals", cluster, archived.epoch());
-    notes.push(("rest", BASE64_STANDARD.encode(archived.rest())));
-    let out = Vec::with_capacity(capacities(archived)[1]);
+    let out = Vec::with_capacity(capacity(epochs, 1));
     let mut writer = Writer::with(layout, notes, out)?;
-    let newer = (archived.borrowed_seals()).filter(|(_, record, _)| Some(record.index) > block);
+
+    let all = epochs.iter().flat_map(ArchivedEpoch::borrowed_seals);
+    let newer = all.filter(|(_, record, _)| Some(record.index) > block);
     for rows in batches(newer, GROUP) {
         let records = || rows.iter().map(|(_, record, _)| *record);
         let contents: Vec<&Seal> = records().map(|record| &*record.seal).collect();
@@ -396,7 +439,7 @@ fn epoch_number(epoch: Epoch) -> i64 {
 ///
 /// # Errors
 /// They are not such tables, or contradict one another.
-pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Result<ArchivedEpoch> {
+pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Content]) -> io::Result<ArchivedEpoch> {
     let (pairs @ ([_] | [_, _]), []) = files.as_chunks::<2>() else {
         return Err(io::Error::other(
             "expected two or four archive files for an epoch",
@@ -404,15 +447,16 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Resul
     };
     let (mut statements, mut seals) = (Vec::new(), Vec::new());
     for [first, second] in pairs {
-        statements.push(open(first, "statements", epoch)?);
-        seals.push(open(second, "seals", epoch)?);
+        statements.push(first.open("statements", epoch)?);
+        seals.push(second.open("seals", epoch)?);
     }
-    let rest = seals.last().and_then(|newest| newest.metadata("rest"));
-    let rest = BASE64_STANDARD
-        .decode(rest.unwrap_or_default())
-        .map_err(io::Error::other)?;
+    let rest = seals
+        .last()
+        .map(EpochTable::rest)
+        .transpose()?
+        .unwrap_or_default();
     let all_rows = || statements.iter().map(rows).collect::<io::Result<Vec<_>>>();
-    let (rows, seals) = match files.iter().map(Bytes::len).sum::<usize>() < PARALLEL_BYTES {
+    let (rows, seals) = match files.iter().map(Content::encoded_bytes).sum::<usize>() < PARALLEL_BYTES {
         true => (all_rows(), Ok(merged_seal_rows(&seals))),
         // Decode the seals, which take more than half of the time, on a second thread, because a request or an entry is waiting.
         false => std::thread::scope(|scope| {
@@ -422,11 +466,12 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Resul
     };
     let seals = seals.map_err(|_| io::Error::other("reading the seals panicked"))?;
     let rows = rows?.into_iter().flatten();
-    ArchivedEpoch::restore(bounds, epoch, rows, seals?.into_iter(), &rest).map_err(io::Error::other)
+    ArchivedEpoch::restore_with(bounds, epoch, rows, seals?.into_iter(), &rest, files[1].leaves())
+        .map_err(io::Error::other)
 }
 
 /// The seals of an epoch and its supplement, by asset and version. Only an asset's newest keeps its frontier.
-fn merged_seal_rows(tables: &[Table]) -> io::Result<Vec<SealRow>> {
+fn merged_seal_rows(tables: &[EpochTable<'_>]) -> io::Result<Vec<SealRow>> {
     if let [only] = tables {
         return seal_rows(only);
     }
@@ -444,10 +489,10 @@ fn merged_seal_rows(tables: &[Table]) -> io::Result<Vec<SealRow>> {
 }
 
 /// The net energy that the asset with this number received from each other asset, from the epoch's statement tables.
-pub(super) fn nets(epoch: Epoch, statements: &[Bytes], asset: u32) -> io::Result<BTreeMap<u32, i128>> {
+pub(super) fn nets(epoch: Epoch, statements: &[Content], asset: u32) -> io::Result<BTreeMap<u32, i128>> {
     let mut nets = BTreeMap::new();
     for content in statements {
-        let table = open(content, "statements", epoch)?;
+        let table = content.open("statements", epoch)?;
         let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
         for ((from, to), energy) in from.into_iter().zip(to).zip(table.longs("energy_wh")?) {
             if to == asset {
@@ -460,25 +505,7 @@ pub(super) fn nets(epoch: Epoch, statements: &[Bytes], asset: u32) -> io::Result
     Ok(nets)
 }
 
-pub(super) fn open(content: &Bytes, table: &str, epoch: Epoch) -> io::Result<Table> {
-    let opened = Table::open(content.clone())?;
-    let expected = [
-        ("format", FORMAT),
-        ("table", table),
-        ("epoch", &epoch.to_string()),
-    ];
-    for (key, expected) in expected {
-        let found = opened.metadata(key).unwrap_or_default();
-        if found != expected {
-            return Err(io::Error::other(format!(
-                "its {key} is {found:?}, not {expected:?}"
-            )));
-        }
-    }
-    Ok(opened)
-}
-
-pub(super) fn rows(table: &Table) -> io::Result<impl Iterator<Item = (Row, Option<Label>)>> {
+pub(super) fn rows(table: &EpochTable<'_>) -> io::Result<impl Iterator<Item = (Row, Option<Label>)> + use<>> {
     let index = table.longs("index")?;
     let position = table.numbers("position")?;
     let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
@@ -518,7 +545,7 @@ pub(super) fn rows(table: &Table) -> io::Result<impl Iterator<Item = (Row, Optio
     }))
 }
 
-fn seal_rows(table: &Table) -> io::Result<Vec<SealRow>> {
+fn seal_rows(table: &EpochTable<'_>) -> io::Result<Vec<SealRow>> {
     let (digest, content) = (table.texts("digest")?, table.texts("content")?);
     let (block, leaf) = (table.longs("block")?, table.numbers("leaf")?);
     let (booked, asset) = (table.numbers("booked")?, table.numbers("asset_number")?);

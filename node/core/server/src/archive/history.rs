@@ -30,7 +30,7 @@ impl History for Archive {
             .await
             .map_err(damaged)?
         {
-            let table = format::open(&content, "statements", epoch).map_err(damaged)?;
+            let table = content.open("statements", epoch).map_err(damaged)?;
             rows.extend(format::rows(&table).map_err(damaged)?);
         }
         Ok(rows)

@@ -7,8 +7,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::seal::Seal;
@@ -18,6 +16,7 @@ use ledger::{Digest, Epoch};
 use raft::{AttachmentError, AttachmentReader};
 use tokio::time::Instant;
 
+use super::content::Content;
 use super::source::{Source, attachment};
 use super::{Archive, format};
 use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
@@ -88,7 +87,7 @@ impl Archive {
                 Ok(journal) => journal,
                 Err((_held, tables, number)) => {
                     let contents = self.read_grouped(&tables, &mut group).await?;
-                    let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
+                    let is_large = contents.iter().map(Content::encoded_bytes).sum::<usize>() > 1 << 20;
                     raft::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
                 }
             };
@@ -106,7 +105,7 @@ impl Archive {
         &self,
         tables: &[Source],
         group: &mut GroupFiles,
-    ) -> Result<Vec<Bytes>, AttachmentError> {
+    ) -> Result<Vec<Content>, AttachmentError> {
         let mut contents = Vec::with_capacity(tables.len());
         for (place, table) in tables.iter().enumerate() {
             let file = &table.file;
@@ -122,7 +121,7 @@ impl Archive {
                 }
             };
             // Slicing can't panic: the read has verified the file's length, and all ranges lie within it.
-            contents.push(whole.slice(range));
+            contents.push(Content::Own(whole.slice(range)));
             group.insert(place, (file.digest, whole));
         }
 
@@ -132,7 +131,7 @@ impl Archive {
     }
 
     /// The journal of the asset with this number, out of an epoch's tables and those of its supplement.
-    fn journal(&self, draft: &Draft, epoch: Epoch, asset: u32, contents: &[Bytes]) -> io::Result<Journal> {
+    fn journal(&self, draft: &Draft, epoch: Epoch, asset: u32, contents: &[Content]) -> io::Result<Journal> {
         let (mut rows, mut seals, mut leaves, mut newest) = (Vec::new(), Vec::new(), BTreeMap::new(), None);
         // The rows that show which members of a market have values.
         let mut metered = Vec::new();
@@ -142,7 +141,7 @@ impl Archive {
             .fill_epochs(&draft.query.asset, epoch.get()..epoch.get() + 1)
             .is_empty();
         for [statements, sealed] in contents.as_chunks::<2>().0 {
-            let table = format::open(statements, "statements", epoch)?;
+            let table = statements.open("statements", epoch)?;
             for (row, label) in format::rows(&table)? {
                 if may_trade && row.is_metered() {
                     metered.push(row);
@@ -151,7 +150,7 @@ impl Archive {
                     rows.push((row, label));
                 }
             }
-            let table = format::open(sealed, "seals", epoch)?;
+            let table = sealed.open("seals", epoch)?;
             let (digests, contents) = (table.texts("digest")?, table.texts("content")?);
             let (blocks, places) = (table.longs("block")?, table.numbers("leaf")?);
             for (at, owner) in table.numbers("asset_number")?.into_iter().enumerate() {
@@ -176,16 +175,17 @@ impl Archive {
         }
         let block = draft.lacks_leaves(&seals);
         let rest = match newest.filter(|_| block.is_some() || may_trade) {
-            Some(table) => BASE64_STANDARD
-                .decode(table.metadata("rest").unwrap_or_default())
-                .map_err(io::Error::other)?,
+            Some(table) => table.rest()?,
             None => Vec::new(),
         };
         let leaves_of = |block: u64| {
             let own = leaves
                 .range((block, 0)..=(block, u32::MAX))
                 .map(|(_, digest)| *digest);
-            shared_leaves(&rest, block).unwrap_or_else(|| own.collect())
+            let of_group = || Some(contents.get(1)?.leaves().get(&block)?.to_vec());
+            shared_leaves(&rest, block)
+                .or_else(of_group)
+                .unwrap_or_else(|| own.collect())
         };
         let records = if may_trade {
             clearings(&rest)

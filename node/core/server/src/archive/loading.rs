@@ -5,12 +5,12 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
 use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
 use ledger::state::snapshot::Bounds;
 use ledger::{Digest, Epoch, Ledger};
 use raft::{AttachmentError, AttachmentGuard, AttachmentReader};
 
+use super::content::Content;
 use super::source::Source;
 use super::{Archive, format};
 use crate::runtime::feed::ApplyEvent;
@@ -19,6 +19,7 @@ use crate::runtime::feed::ApplyEvent;
 const BATCH_BYTES: u64 = 1 << 20;
 /// Tables up to this size, which are those of a small epoch or two, aren't worth a thread switch.
 const MAX_INLINE_BYTES: usize = 16 << 10;
+const MAX_INLINE_EPOCHS: usize = 8;
 
 /// What is needed to read an archived epoch without the ledger.
 struct StoredEpoch {
@@ -30,7 +31,7 @@ struct StoredEpoch {
 }
 
 impl StoredEpoch {
-    fn decode(&self, contents: &[Bytes]) -> io::Result<ArchivedEpoch> {
+    fn decode(&self, contents: &[Content]) -> io::Result<ArchivedEpoch> {
         let epoch = self.epoch;
         let archived =
             format::decode(epoch, self.bounds, contents).map_err(|error| self.invalid(&error.to_string()))?;
@@ -138,7 +139,9 @@ impl Archive {
         let contents = self.read(&tables, reader).await?;
         self.loads.fetch_add(epochs.len() as u64, Ordering::Relaxed);
 
-        let is_large = contents.iter().map(Bytes::len).sum::<usize>() > MAX_INLINE_BYTES;
+        // Restoring many epochs takes time, even if their compact tables are already decoded.
+        let bytes: usize = contents.iter().map(Content::encoded_bytes).sum();
+        let is_large = bytes > MAX_INLINE_BYTES || epochs.len() > MAX_INLINE_EPOCHS;
         raft::block_in_place_if(is_large, || {
             let mut decoded = Vec::with_capacity(epochs.len());
             let mut rest = &contents[..];

@@ -30,7 +30,7 @@ impl Archive {
         };
         let mut rows = Vec::new();
         for content in self.read(&tables, AttachmentReader::Guest).await? {
-            let table = format::open(&content, "statements", epoch)?;
+            let table = content.open("statements", epoch)?;
             rows.extend(format::rows(&table)?.filter(|(row, _)| row.is_metered()));
         }
         let (ledger, mut own) = (self.view.read(), Vec::new());

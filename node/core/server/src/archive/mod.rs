@@ -12,6 +12,8 @@
 //! The shadow ledger trusts an epoch that is loaded from this node's archive.
 
 mod archiver;
+mod compact_cache;
+mod content;
 mod dry_run;
 pub(crate) mod estimates;
 mod file_names;
@@ -40,6 +42,8 @@ use parking_lot::{Mutex, RwLock};
 use raft::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments, BoxFuture};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+use self::compact_cache::CompactCache;
+use self::content::Content;
 pub(crate) use self::file_names::is_own_file;
 use self::source::Source;
 pub(crate) use self::source::attachment;
@@ -88,8 +92,17 @@ pub(crate) struct Archive {
     loads: AtomicU64,
     thaws: AtomicU64,
     waits: AtomicU64,
-    /// Cached energy exchanges, by file digest and asset number. Charts request them repeatedly.
-    exchanged: Mutex<BTreeMap<(Digest, u32), (i128, i128)>>,
+    compact_tables: CompactCache,
+    /// Cached energy exchanges. Charts request them repeatedly.
+    exchanged: Mutex<BTreeMap<ExchangeKey, (i128, i128)>>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ExchangeKey {
+    epoch: Epoch,
+    asset: u32,
+    /// The digest of the epoch's last table of statements. Its rows in a group never change.
+    table: Digest,
 }
 
 /// The capacity of the exchange cache, in entries.
@@ -157,6 +170,7 @@ impl Archive {
             loads: AtomicU64::new(0),
             thaws: AtomicU64::new(0),
             waits: AtomicU64::new(0),
+            compact_tables: CompactCache::default(),
             exchanged: Mutex::default(),
         }
     }
@@ -324,8 +338,11 @@ impl Archive {
             let held = self.hold(&statements);
             (statements, number, held)
         };
-        // The last table's digest suffices as the cache key: a supplement identifies its epoch, whose rows in the group never change.
-        let key = (statements.last().map_or(Digest::ZERO, Source::digest), number);
+        let key = ExchangeKey {
+            epoch,
+            asset: number,
+            table: statements.last().map_or(Digest::ZERO, Source::digest),
+        };
         if let Some(known) = self.exchanged.lock().get(&key) {
             return Ok(*known);
         }
@@ -347,8 +364,12 @@ impl Archive {
             .hold(tables.iter().map(|table| table.file.name.clone()))
     }
 
-    async fn read(&self, tables: &[Source], reader: AttachmentReader) -> Result<Vec<Bytes>, AttachmentError> {
-        Source::read_all(tables, &self.attachments, reader).await
+    async fn read(
+        &self,
+        tables: &[Source],
+        reader: AttachmentReader,
+    ) -> Result<Vec<Content>, AttachmentError> {
+        Source::read_all(tables, &self.attachments, &self.compact_tables, reader).await
     }
 }
 
@@ -370,7 +391,7 @@ pub fn decode(
     bounds: ledger::state::snapshot::Bounds,
     contents: &[Bytes],
 ) -> io::Result<ArchivedEpoch> {
-    let tables = contents.iter().map(|content| group::table_of(epoch, content));
+    let tables = contents.iter().map(|content| group::content_of(epoch, content));
     format::decode(epoch, bounds, &tables.collect::<io::Result<Vec<_>>>()?)
 }
 

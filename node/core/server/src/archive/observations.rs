@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 
-use bytes::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::merit_order::Reason;
 use ledger::model::seal::Seal;
@@ -13,6 +12,7 @@ use ledger::state::archive::Row;
 use ledger::{ContractId, Epoch, Label, Ledger};
 use raft::AttachmentError;
 
+use super::content::Content;
 use super::journals::MOST_BYTES;
 use super::meter_history::{Booking, Days, MeterHistory, net_energy};
 use super::pass::EpochData;
@@ -161,17 +161,17 @@ impl Observations {
         }
     }
 
-    fn add_archived(&mut self, epoch: Epoch, tables: &[Bytes]) -> io::Result<()> {
+    fn add_archived(&mut self, epoch: Epoch, tables: &[Content]) -> io::Result<()> {
         let mut bookings = Vec::new();
         let mut newest_seals = BTreeMap::new();
         for [statements, seals] in tables.as_chunks::<2>().0 {
             if !self.meters.is_empty() {
-                for (row, label) in format::rows(&format::open(statements, "statements", epoch)?)? {
+                for (row, label) in format::rows(&statements.open("statements", epoch)?)? {
                     self.add_row(&mut bookings, &row, label.as_ref());
                 }
             }
             if !self.owners.is_empty() {
-                let table = format::open(seals, "seals", epoch)?;
+                let table = seals.open("seals", epoch)?;
                 let seals = table
                     .numbers("asset_number")?
                     .into_iter()

@@ -2,11 +2,11 @@
 
 use std::io;
 
-use bytes::Bytes;
 use ledger::{Epoch, Ledger};
 use raft::AttachmentError;
 
 use super::Archive;
+use super::content::Content;
 use super::journals::{GroupFiles, TimeSlice};
 use super::source::Source;
 
@@ -14,7 +14,7 @@ pub(super) enum EpochData<'a> {
     /// The epoch is in this ledger, which stays locked during the visit.
     Resident(&'a Ledger),
     /// The tables of statements and seals, and then those of a supplement.
-    Archived(&'a [Bytes]),
+    Archived(&'a [Content]),
 }
 
 type Visitor<'a> = dyn FnMut(Epoch, EpochData<'_>) -> io::Result<()> + Send + 'a;
@@ -40,7 +40,7 @@ impl Archive {
 
             if let Some((_held, tables)) = archived {
                 let contents = self.read_grouped(&tables, &mut group).await?;
-                let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
+                let is_large = contents.iter().map(Content::encoded_bytes).sum::<usize>() > 1 << 20;
                 raft::block_in_place_if(is_large, || visit(epoch, EpochData::Archived(&contents)))?;
             }
             slice.yield_if_used().await;

@@ -1,27 +1,43 @@
-//! Reads the tables of an archived epoch: its slices of its group's files, and the files of its own.
+//! Reads the tables of an archived epoch: its parts of its group's files, and the files of its own.
 
 use std::ops::Range;
 
-use bytes::Bytes;
 use ledger::state::archive::{ArchiveFile, Slice};
 use ledger::{Digest, Epoch, Ledger};
 use raft::{Attachment, AttachmentError, AttachmentReader, Attachments};
+
+use super::compact_cache::CompactCache;
+use super::content::Content;
 
 /// The location of one table of an archived epoch.
 #[derive(Clone)]
 pub(super) struct Source {
     pub(super) file: ArchiveFile,
-    /// The table's slice of a group's file; `None` if it is the whole file.
-    slice: Option<Slice>,
+    part: Part,
+}
+
+#[derive(Clone, Copy)]
+enum Part {
+    WholeFile,
+    Slice(Slice),
+    /// The rows of this epoch in a compact table.
+    Rows(Epoch),
 }
 
 impl Source {
     /// The tables of an archived epoch that is not cached: statements and seals, then those of its supplement.
     pub(super) fn all(ledger: &Ledger, epoch: Epoch) -> Option<Vec<Source>> {
-        let slices = ledger.group_of(epoch).map_or(&[][..], |(_, part)| &part.slices);
+        let group = ledger.group_of(epoch);
+        let slices = group.map_or(&[][..], |(_, part)| &part.slices);
+        let is_compact = group.is_some_and(|(files, part)| part.is_compact(files));
+
         let source = |(place, file): (usize, &ArchiveFile)| Source {
             file: file.clone(),
-            slice: slices.get(place).copied(),
+            part: match slices.get(place) {
+                None => Part::WholeFile,
+                Some(_) if is_compact => Part::Rows(epoch),
+                Some(slice) => Part::Slice(*slice),
+            },
         };
         Some(
             ledger
@@ -33,14 +49,19 @@ impl Source {
         )
     }
 
-    /// Identifies the table's content.
+    /// Identifies the table's content, together with the epoch.
     pub(super) fn digest(&self) -> Digest {
-        self.slice.map_or(self.file.digest, |slice| slice.digest)
+        match self.part {
+            Part::Slice(slice) => slice.digest,
+            Part::WholeFile | Part::Rows(_) => self.file.digest,
+        }
     }
 
-    /// The table's bytes within its group's file; `None` if it is a whole file.
+    /// The table's bytes within its group's file; `None` unless it is a slice.
     pub(super) fn range(&self) -> Option<Range<usize>> {
-        let slice = self.slice?;
+        let Part::Slice(slice) = self.part else {
+            return None;
+        };
         let start = usize::try_from(slice.offset).ok()?;
         Some(start..start + usize::try_from(slice.table_bytes).ok()?)
     }
@@ -49,23 +70,36 @@ impl Source {
     pub(super) async fn read_all(
         tables: &[Source],
         attachments: &Attachments,
+        cache: &CompactCache,
         reader: AttachmentReader,
-    ) -> Result<Vec<Bytes>, AttachmentError> {
-        let part = |table: &Source| {
-            let range = match table.slice {
-                Some(slice) => slice.offset..slice.offset + slice.bytes,
-                None => 0..table.file.bytes,
+    ) -> Result<Vec<Content>, AttachmentError> {
+        let bytes_of = |table: &Source| {
+            let range = match table.part {
+                Part::WholeFile => 0..table.file.bytes,
+                Part::Slice(slice) => slice.offset..slice.offset + slice.bytes,
+                Part::Rows(_) => return None,
             };
-            (attachment(&table.file), range, table.digest().0)
+            Some((attachment(&table.file), range, table.digest().0))
         };
-        let parts = tables.iter().map(part).collect();
-        let mut contents = attachments.read_all(parts, reader).await?;
+        let ranges = tables.iter().filter_map(bytes_of).collect();
+        let mut read = attachments.read_all(ranges, reader).await?.into_iter();
 
-        // The last slice of a group's file also has that file's footer.
-        for (table, content) in tables.iter().zip(&mut contents) {
-            if let Some(range) = table.range() {
-                content.truncate(range.len());
+        let mut contents = Vec::with_capacity(tables.len());
+        for table in tables {
+            if let Part::Rows(epoch) = table.part {
+                let compact = cache
+                    .read(&attachment(&table.file), epoch, attachments, reader)
+                    .await?;
+                contents.push(Content::Compact(compact));
+                continue;
             }
+
+            // The last slice of a group's file also has that file's footer.
+            let mut bytes = read.next().unwrap_or_default();
+            if let Some(range) = table.range() {
+                bytes.truncate(range.len());
+            }
+            contents.push(Content::Own(bytes));
         }
         Ok(contents)
     }

@@ -6,15 +6,23 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 
 use ledger::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row, SealRow};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, BlockLeaves, EvictionPolicy, Row, SealRow};
 use ledger::{Digest, Epoch, Label, Ledger};
 
 pub(super) struct Spill {
     file: File,
     end: u64,
     policy: EvictionPolicy,
-    /// The offset and length of each evicted epoch.
-    places: BTreeMap<Epoch, (u64, usize)>,
+    places: BTreeMap<Epoch, Place>,
+    /// The leaves of the blocks that epochs share, which are written once.
+    shared_blocks: BTreeMap<u64, Place>,
+}
+
+/// A range of the scratch file.
+#[derive(Clone, Copy)]
+struct Place {
+    offset: u64,
+    length: usize,
 }
 
 impl Spill {
@@ -24,7 +32,24 @@ impl Spill {
             end: 0,
             policy,
             places: BTreeMap::new(),
+            shared_blocks: BTreeMap::new(),
         }
+    }
+
+    fn append(&mut self, bytes: &[u8]) -> io::Result<Place> {
+        let place = Place {
+            offset: self.end,
+            length: bytes.len(),
+        };
+        self.file.write_all_at(bytes, self.end)?;
+        self.end += bytes.len() as u64;
+        Ok(place)
+    }
+
+    fn read(&self, place: Place) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; place.length];
+        self.file.read_exact_at(&mut bytes, place.offset)?;
+        Ok(bytes)
     }
 
     /// Evicts every epoch that the policy selects.
@@ -35,10 +60,16 @@ impl Spill {
             };
             let mut archived = archived.scan();
             ledger.add_leaves(&mut archived);
-            let bytes = encode(&archived);
-            self.file.write_all_at(&bytes, self.end)?;
-            self.places.insert(epoch, (self.end, bytes.len()));
-            self.end += bytes.len() as u64;
+
+            for (block, leaves) in archived.shared_blocks() {
+                if !self.shared_blocks.contains_key(&block) {
+                    let place = self.append(&leaves.to_bytes())?;
+                    self.shared_blocks.insert(block, place);
+                }
+            }
+            let place = self.append(&encode(&archived))?;
+            self.places.insert(epoch, place);
+
             // `evict` requires a file reference. A placeholder will do, because the epoch is read back from the spill file.
             let file = ArchiveFile {
                 name: String::new(),
@@ -54,26 +85,37 @@ impl Spill {
 
     /// The statements of an evicted epoch; none for any other.
     pub(super) fn rows(&self, epoch: Epoch) -> io::Result<Vec<(Row, Option<Label>)>> {
-        let Some(&(offset, length)) = self.places.get(&epoch) else {
+        let Some(&place) = self.places.get(&epoch) else {
             return Ok(Vec::new());
         };
-        let mut bytes = vec![0; length];
-        self.file.read_exact_at(&mut bytes, offset)?;
+        let bytes = self.read(place)?;
         list(&mut Decoder::new(&bytes), decode_row).map_err(io::Error::other)
     }
 
     /// Loads an evicted epoch back into the ledger.
     pub(super) fn load(&mut self, ledger: &mut Ledger, epoch: Epoch) -> io::Result<()> {
         let missing = || io::Error::other(format!("epoch {epoch} is not in the scratch file"));
-        let (offset, length) = self.places.remove(&epoch).ok_or_else(missing)?;
-        let mut bytes = vec![0; length];
-        self.file.read_exact_at(&mut bytes, offset)?;
+        let place = self.places.remove(&epoch).ok_or_else(missing)?;
+        let bytes = self.read(place)?;
+
         let mut from = Decoder::new(&bytes);
         let rows = list(&mut from, decode_row).map_err(io::Error::other)?;
         let seals = list(&mut from, decode_seal).map_err(io::Error::other)?;
-        let rest = &bytes[length - from.remaining()..];
-        let archived =
-            ArchivedEpoch::restore(ledger.bounds(), epoch, rows.into_iter(), seals.into_iter(), rest);
+        let mut leaves = BlockLeaves::new();
+        for block in Vec::<u64>::decode(&mut from).map_err(io::Error::other)? {
+            let stored = self.read(*self.shared_blocks.get(&block).ok_or_else(missing)?)?;
+            leaves.insert(block, Canonical::from_bytes(&stored).map_err(io::Error::other)?);
+        }
+
+        let rest = &bytes[bytes.len() - from.remaining()..];
+        let archived = ArchivedEpoch::restore_with(
+            ledger.bounds(),
+            epoch,
+            rows.into_iter(),
+            seals.into_iter(),
+            rest,
+            &leaves,
+        );
         ledger.load(&archived.map_err(io::Error::other)?);
         Ok(())
     }
@@ -99,7 +141,8 @@ fn encode(archived: &ArchivedEpoch) -> Vec<u8> {
         seal.record.encode(&mut out);
         seal.frontier.encode(&mut out);
     }
-    out.raw(&archived.rest());
+    Vec::from_iter(archived.shared_blocks().map(|(block, _)| block)).encode(&mut out);
+    out.raw(&archived.rest_without_leaves());
     out.into_bytes()
 }
 

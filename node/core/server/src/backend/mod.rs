@@ -470,6 +470,8 @@ pub struct Registry {
     pub(crate) rules: u32,
     /// Whether the log has a replacement of a contract, which the members' builds then support.
     pub(crate) has_replacements: bool,
+    /// Whether the log has switched on compact archive tables, which the members' builds then support.
+    pub(crate) has_compact_archive: bool,
     /// Whether the log has a grant, an endorsement, a proposal or a sealing policy, which the members' builds then support.
     pub(crate) has_access_entries: bool,
     /// The newest rules that each node has announced.
@@ -494,6 +496,7 @@ impl Registry {
             removed: ledger.members().removed.clone(),
             rules: ledger.rules(),
             has_replacements: ledger.has_replacements(),
+            has_compact_archive: ledger.has_compact_archive(),
             has_access_entries,
             announced_rules: nodes.map(|node| (*node, ledger.known_rules(*node))).collect(),
             sealing_keys: (ledger.genesis().is_some() && ledger.access().policy().is_none())

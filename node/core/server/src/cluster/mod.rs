@@ -1,5 +1,6 @@
 //! The cluster's life cycle: founding, membership, restored disks, disaster recovery and the rules version.
 
+pub(crate) mod compact_archive;
 pub mod disk_log;
 pub(crate) mod empty_block;
 pub(crate) mod endorser;

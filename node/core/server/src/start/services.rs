@@ -12,7 +12,7 @@ use super::replication::Replication;
 use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
-use crate::cluster::{empty_block, membership, rules_announcer, seal_monitor};
+use crate::cluster::{compact_archive, empty_block, membership, rules_announcer, seal_monitor};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::leadership::{Leadership, Sources};
@@ -215,6 +215,7 @@ fn spawn_gateway_tasks(
         ledger: Arc::clone(&state.ledger),
         prober,
         genesis: genesis.clone(),
+        archiving: setup.config.cluster.archive.policy(),
         offers: offered,
         alarmed: alarms.watch(),
     };
@@ -223,6 +224,7 @@ fn spawn_gateway_tasks(
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
     supervisor.spawn_once("empty block proposer", empty_block::run(gateway.clone()));
+    supervisor.spawn_once("compact archive proposer", compact_archive::run(gateway.clone()));
     supervisor.spawn_once(
         "seal monitor",
         seal_monitor::run(gateway.clone(), setup.config.cluster.seal),

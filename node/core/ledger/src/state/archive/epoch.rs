@@ -16,13 +16,17 @@ use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// All leaves of some blocks, by the blocks' indexes.
+#[doc(hidden)]
+pub type BlockLeaves = BTreeMap<u64, Arc<[Digest]>>;
+
 /// An epoch's book outside of the ledger.
 #[derive(Clone, Debug)]
 pub struct ArchivedEpoch {
     pub(crate) epoch: Epoch,
     pub(crate) book: Arc<Book>,
     /// The blocks with seals or clearings of this epoch, each with their number and all its leaves.
-    pub(crate) blocks: BTreeMap<u64, (u32, Vec<Digest>)>,
+    pub(crate) blocks: BTreeMap<u64, (u32, Arc<[Digest]>)>,
     /// The energy booked by each contract, in watt-hours.
     pub(crate) booked: BTreeMap<u32, i128>,
     pub(crate) bitmap: AssetBitmap,
@@ -138,22 +142,42 @@ impl ArchivedEpoch {
         })
     }
 
+    /// The blocks whose leaves don't follow from this epoch's seals, with all their leaves.
+    #[doc(hidden)]
+    pub fn shared_blocks(&self) -> impl Iterator<Item = (u64, &Arc<[Digest]>)> {
+        let cleared = BTreeSet::from_iter(self.clearings().map(|record| record.index));
+        self.blocks
+            .iter()
+            .filter(move |(index, (own, leaves))| leaves.len() != *own as usize || cleared.contains(*index))
+            .map(|(index, (_, leaves))| (*index, leaves))
+    }
+
     /// Encodes the data beyond statements and seals: approvals, the leaves of blocks that have more than this epoch's seals,
     /// and clearings if there are any.
     pub fn rest(&self) -> Vec<u8> {
+        self.rest_after(0)
+    }
+
+    /// Like [`ArchivedEpoch::rest`] without any leaves, for a caller that stores them once for many epochs.
+    #[doc(hidden)]
+    pub fn rest_without_leaves(&self) -> Vec<u8> {
+        self.rest_after(u64::MAX)
+    }
+
+    /// Like [`ArchivedEpoch::rest`], with only the leaves of the blocks after this one.
+    #[doc(hidden)]
+    pub fn rest_after(&self, block: u64) -> Vec<u8> {
         let mut out = Encoder::new();
         self.book.approvals.encode(&mut out);
-        let cleared = BTreeSet::from_iter(self.clearings().map(|record| record.index));
-        let mixed = || {
-            let blocks = self.blocks.iter();
-            blocks.filter(|(index, (own, leaves))| leaves.len() != *own as usize || cleared.contains(*index))
-        };
-        out.count(mixed().count());
-        for (index, (_, leaves)) in mixed() {
+
+        let newer = || self.shared_blocks().filter(|(index, _)| *index > block);
+        out.count(newer().count());
+        for (index, leaves) in newer() {
             index.encode(&mut out);
             leaves.encode(&mut out);
         }
-        if !cleared.is_empty() {
+
+        if !self.book.clearings.is_empty() {
             Vec::from_iter(self.clearings().cloned()).encode(&mut out);
         }
         out.into_bytes()
@@ -169,6 +193,19 @@ impl ArchivedEpoch {
         rows: impl Iterator<Item = (Row, Option<Label>)>,
         seals: impl Iterator<Item = SealRow>,
         rest: &[u8],
+    ) -> Result<ArchivedEpoch, SnapshotError> {
+        ArchivedEpoch::restore_with(bounds, epoch, rows, seals, rest, &BlockLeaves::new())
+    }
+
+    /// Like [`ArchivedEpoch::restore`], with the leaves that `rest` omits.
+    #[doc(hidden)]
+    pub fn restore_with(
+        bounds: Bounds,
+        epoch: Epoch,
+        rows: impl Iterator<Item = (Row, Option<Label>)>,
+        seals: impl Iterator<Item = SealRow>,
+        rest: &[u8],
+        omitted: &BlockLeaves,
     ) -> Result<ArchivedEpoch, SnapshotError> {
         let mut book = Book::default();
         for (mut row, label) in rows {
@@ -211,7 +248,7 @@ impl ArchivedEpoch {
         }
         let mut mixed = BTreeMap::new();
         for _ in 0..from.count()? {
-            mixed.insert(u64::decode(&mut from)?, Vec::<Digest>::decode(&mut from)?);
+            mixed.insert(u64::decode(&mut from)?, Arc::<[Digest]>::decode(&mut from)?);
         }
         if from.remaining() > 0 {
             restore_clearings(&mut book, epoch, &mut from)?;
@@ -220,7 +257,7 @@ impl ArchivedEpoch {
         let mut archived = ArchivedEpoch::new(epoch, Arc::new(book)).scan();
         for (index, (_, leaves)) in &mut archived.blocks {
             let own = own.remove(index).unwrap_or_default();
-            *leaves = match mixed.remove(index) {
+            *leaves = match mixed.remove(index).or_else(|| omitted.get(index).cloned()) {
                 Some(all) => all,
                 // All of the block's leaves belong to this epoch, so their indexes must be consecutive from 0.
                 None if own.keys().copied().eq((0..).take(own.len())) => own.into_values().collect(),

@@ -14,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The range of a group's file that is read for one epoch. The slices of a file cover it without gaps.
+///
+/// In a compact group, each epoch's slice is the whole file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Slice {
     /// The slice's byte offset in the file.
@@ -21,6 +23,7 @@ pub struct Slice {
     /// The length in bytes.
     pub bytes: u64,
     /// The length in bytes of the epoch's table, at the start of the slice. Only the last slice has more: the file's footer.
+    /// In a compact group, this is an equal share of the file, so that limits count the file once.
     pub table_bytes: u64,
     /// The slice's SHA-256 digest.
     pub digest: Digest,
@@ -53,10 +56,20 @@ canonical_struct!(Extent {
 impl Extent {
     /// The extent of a scanned epoch that has its leaves.
     pub fn of(archived: &ArchivedEpoch) -> Extent {
+        Extent::with_rest(archived, &archived.rest())
+    }
+
+    /// The extent of an epoch in a compact group. It omits the leaves, which would be hashed again for each epoch of their block.
+    #[doc(hidden)]
+    pub fn compact(archived: &ArchivedEpoch) -> Extent {
+        Extent::with_rest(archived, &archived.rest_without_leaves())
+    }
+
+    fn with_rest(archived: &ArchivedEpoch, rest: &[u8]) -> Extent {
         Extent {
             statements: archived.len() as u64,
             block: archived.book.newest_block,
-            rest: digest("archive-rest", &archived.rest()),
+            rest: digest("archive-rest", rest),
         }
     }
 }
@@ -71,6 +84,15 @@ pub struct GroupPart {
 }
 
 canonical_struct!(GroupPart { slices, extent });
+
+impl GroupPart {
+    /// Whether the group with these files is compact. A group has several epochs, so no other slice is a whole file.
+    #[doc(hidden)]
+    pub fn is_compact(&self, files: &[ArchiveFile]) -> bool {
+        let first = files.first().zip(self.slices.first());
+        first.is_some_and(|(file, slice)| slice.bytes == file.bytes)
+    }
+}
 
 /// The next archiving task.
 #[derive(Clone, Debug)]

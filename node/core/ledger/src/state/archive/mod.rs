@@ -22,6 +22,8 @@ mod group;
 
 pub use crate::state::archive_row::{Row, SealRow};
 pub use epoch::ArchivedEpoch;
+#[doc(hidden)]
+pub use epoch::BlockLeaves;
 pub use file::ArchiveFile;
 pub(crate) use group::Groups;
 pub use group::{ArchiveTask, Extent, GroupPart, Slice};

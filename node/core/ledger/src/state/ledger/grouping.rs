@@ -26,6 +26,11 @@ const EXPECTED_STEP: usize = 10_000;
 /// The number of newest epochs considered when estimating upcoming seals.
 const EXPECTED_EPOCHS: usize = 4;
 
+/// The number of epochs in a window.
+pub(super) fn window_epochs(policy: &EvictionPolicy) -> u64 {
+    policy.after_epochs.clamp(1, GROUP_EPOCHS)
+}
+
 /// Consecutive evictable epochs within the size bound, or one epoch beyond it.
 #[derive(Default)]
 struct Run {
@@ -113,7 +118,7 @@ impl Ledger {
         let Some(reference) = self.reference_epoch() else {
             return Vec::new();
         };
-        let span = policy.after_epochs.clamp(1, GROUP_EPOCHS);
+        let span = window_epochs(policy);
         let aged = |epoch: u64| epoch.saturating_add(policy.after_epochs) < reference;
         let waiting = self.waiting();
         let mut held = (waiting.iter()).fold(MemoryUsage::default(), |sum, one| sum.plus(one.size));

@@ -28,6 +28,7 @@ impl Ledger {
             rosters: self.rosters.clone(),
             epochs: self.epochs.clone(),
             archive: self.archive.clone(),
+            compact_since: self.compact_since,
             membership: self.membership.clone(),
             access: self.access.clone(),
             safeguards: self.safeguards.clone(),

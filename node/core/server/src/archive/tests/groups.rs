@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use ledger::{Action, Ledger};
+use ledger::{Action, Body, Ledger};
 use parquet::record::Field;
 use tokio::sync::watch;
 
@@ -20,7 +20,7 @@ pub(super) struct Node {
 }
 
 impl Node {
-    fn new(limits: Archiving) -> Node {
+    pub(super) fn new(limits: Archiving) -> Node {
         let (mut solo, directory) = (Solo::new(), place());
         let (mut archive, _feed) = archive_of(
             std::mem::replace(&mut solo.ledger, Ledger::new()),
@@ -55,6 +55,17 @@ impl Node {
         self.archive.plan(&mut ledger);
     }
 
+    pub(super) fn switch_on(&mut self) {
+        self.apply(Body::CompactArchive {});
+    }
+
+    pub(super) fn apply(&mut self, body: Body) {
+        let mut ledger = self.archive.ledger.write();
+        std::mem::swap(&mut self.solo.ledger, &mut ledger);
+        self.solo.apply(body);
+        std::mem::swap(&mut self.solo.ledger, &mut ledger);
+    }
+
     pub(super) async fn book(&mut self, at: u64, energy: i64) {
         self.act(vec![settle("pv", at, energy), seal(at)]).await;
     }
@@ -73,7 +84,7 @@ impl Node {
         }
     }
 
-    fn restart(&self) {
+    pub(super) fn restart(&self) {
         let mut ledger = self.archive.ledger.write();
         *ledger = Ledger::restore(&ledger.snapshot()).expect("its own snapshot");
         self.archive.restored(&mut ledger);
@@ -91,7 +102,7 @@ impl Node {
     }
 
     /// The epochs in the names of the statement files, without leading zeros.
-    fn layout(&self) -> Vec<String> {
+    pub(super) fn layout(&self) -> Vec<String> {
         let short = |name: &String| {
             let parts = name.split_once("-statements-")?.0.split('-');
             let parts: Vec<&str> = parts.map(|part| part.trim_start_matches('0')).collect();
@@ -105,7 +116,7 @@ impl Node {
     }
 
     /// The rows of all files of a table, as a notebook reads them.
-    fn rows(&self, table: &str) -> Vec<BTreeMap<String, Field>> {
+    pub(super) fn rows(&self, table: &str) -> Vec<BTreeMap<String, Field>> {
         let files = self.files().into_iter().filter(|name| name.contains(table));
         files.flat_map(|name| columns(&self.content(&name))).collect()
     }
@@ -363,7 +374,7 @@ async fn archiving_gets_normal_priority_once_a_second_group_waits() {
 }
 
 /// Checks a node's archive as the receiver of its snapshot does, but with the contents of `source`'s files.
-fn check_files(node: &Node, source: &Node) -> std::io::Result<()> {
+pub(super) fn check_files(node: &Node, source: &Node) -> std::io::Result<()> {
     let [sets, others] = [node, source].map(|node| FileSet::all(&node.archive.ledger.read()));
     assert!(!sets.is_empty() && sets.len() == others.len());
     sets.values().zip(others.values()).try_for_each(|(set, other)| {

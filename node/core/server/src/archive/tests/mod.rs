@@ -1,5 +1,6 @@
 //! Archive files round-trip, and damage is detected.
 
+mod compact;
 mod corrections;
 mod groups;
 
@@ -23,8 +24,8 @@ use parquet::record::Field;
 use raft::{Attachments, FileDisk, Priority};
 use tokio::sync::{mpsc, watch};
 
-use super::Archive;
 use super::format::{self, Names};
+use super::{Archive, decode};
 use crate::base::config::Archiving;
 use crate::gateway::sign_envelope;
 use crate::runtime::read_view::ReadView;
@@ -225,7 +226,7 @@ fn an_epoch_round_trips_through_its_archive_files() {
     ledger = shared.into_inner();
 
     let contents: Vec<_> = encoded.iter().map(|(_, content)| content.clone()).collect();
-    let back = format::decode(epoch(7), bounds, &contents).expect("our own files");
+    let back = decode(epoch(7), bounds, &contents).expect("our own files");
     assert!(
         out.rows().eq(back.rows()) && out.rows().len() >= 7,
         "{:?}",
@@ -382,7 +383,7 @@ fn reversed_energy_does_not_count_as_delivered_in_the_files() {
     assert_eq!(shown("to"), [&text("load"), &text("load")]);
     assert_eq!(shown("meter"), [&text("load"), &text("load")]);
     let contents: Vec<_> = encoded.into_iter().map(|(_, content)| content).collect();
-    let back = format::decode(epoch(7), bounds, &contents).expect("our own files");
+    let back = decode(epoch(7), bounds, &contents).expect("our own files");
     assert!(out.rows().eq(back.rows()));
 }
 
@@ -393,7 +394,7 @@ fn files_of_another_kind_or_epoch_are_refused() {
     let encoded =
         format::encode(&out, None, cluster, &named(&out, &RwLock::new(ledger))).expect("it can be encoded");
     let contents: Vec<_> = encoded.into_iter().map(|(_, content)| content).collect();
-    let refused = |at, contents: &[bytes::Bytes]| format::decode(epoch(at), bounds, contents).map(drop);
+    let refused = |at, contents: &[bytes::Bytes]| decode(epoch(at), bounds, contents).map(drop);
     assert!(refused(7, &contents).is_ok());
     assert!(refused(8, &contents).is_err());
     assert!(refused(7, &[contents[1].clone(), contents[0].clone()]).is_err());
@@ -401,8 +402,8 @@ fn files_of_another_kind_or_epoch_are_refused() {
     for content in [&contents[0], &contents[1]] {
         for len in (0..content.len()).step_by(7) {
             let cut = content.slice(..len);
-            assert!(format::decode(epoch(7), bounds, &[cut.clone(), contents[1].clone()]).is_err());
-            assert!(format::decode(epoch(7), bounds, &[contents[0].clone(), cut]).is_err());
+            assert!(decode(epoch(7), bounds, &[cut.clone(), contents[1].clone()]).is_err());
+            assert!(decode(epoch(7), bounds, &[contents[0].clone(), cut]).is_err());
         }
     }
     drop(Arc::new(out));
@@ -601,7 +602,7 @@ fn names_are_archived_correctly_for_thousands_of_meters() {
     let shared = RwLock::new(solo.ledger);
     let files = format::encode(&out, None, cluster, &named(&out, &shared)).expect("it can be encoded");
     let contents = [files[0].1.clone(), files[1].1.clone()];
-    let back = format::decode(epoch(7), shared.read().bounds(), &contents).expect("our own files");
+    let back = decode(epoch(7), shared.read().bounds(), &contents).expect("our own files");
     assert!(out.rows().eq(back.rows()) && out.seals().eq(back.seals()));
     let mut found: Vec<String> = columns(&files[0].1)
         .into_iter()

@@ -1,8 +1,9 @@
 //! Builds a log entry from envelopes or attestations that are already encoded, without encoding them again.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use ledger::base::canonical::Canonical as _;
 use ledger::log::entry::VERSION;
-use ledger::{Envelope, Timestamp};
+use ledger::{Action, Envelope, Epoch, Timestamp};
 
 /// The entry's body, numbered as in `ledger::Body`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,22 +38,53 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
 
 /// Splits encoded envelopes into entries, between consecutive seals of whole epochs.
 ///
-/// An entry's seals form one block, and each archived epoch stores the leaves of all its blocks. Sealing many epochs in one entry
-/// would make the archive grow with the square of their number.
-pub(crate) fn split(envelopes: &[Bytes]) -> impl Iterator<Item = &[Bytes]> {
+/// An entry's seals form one block, whose leaves most archived epochs store. So an epoch joins the entry of the earlier ones only if
+/// `may_share` agrees; otherwise the archive would grow with the square of their number.
+pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> bool) -> Vec<&[Bytes]> {
+    let mut entries = Vec::new();
+    let mut start = 0;
+    let mut epochs = Vec::new();
+    let mut follows_seal = false;
+
+    for (position, envelope) in envelopes.iter().enumerate() {
+        let sealed = sealed_epoch(envelope);
+        if let Some(epoch) = sealed {
+            if follows_seal && !may_share(&epochs, epoch) {
+                entries.push(&envelopes[start..position]);
+                start = position;
+                epochs.clear();
+            }
+            epochs.push(epoch);
+        }
+        follows_seal = sealed.is_some();
+    }
+
+    if start < envelopes.len() {
+        entries.push(&envelopes[start..]);
+    }
+    entries
+}
+
+/// The epoch of a `SealEpoch`. Other envelopes may be large, and aren't decoded.
+fn sealed_epoch(envelope: &[u8]) -> Option<Epoch> {
     /// The action follows the signer, the nonce and `not_after`, and begins with its tag.
     const ACTION: usize = 32 + 16 + 8;
     const SEAL_EPOCH: u8 = 7;
-    let seals_epoch = |envelope: &Bytes| envelope.get(ACTION) == Some(&SEAL_EPOCH);
-    envelopes.chunk_by(move |one, next| !(seals_epoch(one) && seals_epoch(next)))
+    if envelope.get(ACTION) != Some(&SEAL_EPOCH) {
+        return None;
+    }
+
+    match Envelope::from_bytes(envelope).ok()?.action {
+        Action::SealEpoch { epoch, .. } => Some(epoch),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ledger::base::canonical::Canonical;
     use ledger::log::block::Attestation;
-    use ledger::{Action, Body, Digest, Entry, Envelope, Epoch, PublicKey, Signature};
+    use ledger::{Body, Digest, Entry, PublicKey, Signature};
 
     #[test]
     fn an_assembled_entry_equals_its_canonical_encoding() {
@@ -78,7 +110,13 @@ mod tests {
             ..envelope.clone()
         };
         let mixed = [&other, &envelope, &envelope, &other, &other].map(|part| Bytes::from(part.to_bytes()));
-        assert_eq!(split(&mixed).map(<[Bytes]>::len).collect::<Vec<_>>(), [2, 3]);
+        let lengths = |entries: Vec<&[Bytes]>| Vec::from_iter(entries.into_iter().map(<[Bytes]>::len));
+        assert_eq!(lengths(split(&mixed, |_, _| false)), [2, 3]);
+        assert_eq!(lengths(split(&mixed, |_, _| true)), [5]);
+        let seals = vec![mixed[1].clone(); 7];
+        assert_eq!(lengths(split(&seals, |earlier, _| earlier.len() < 3)), [3, 3, 1]);
+        assert!(split(&[], |_, _| true).is_empty());
+
         let envelopes = vec![envelope.clone(), envelope];
         let parts: Vec<Bytes> = envelopes
             .iter()

@@ -17,7 +17,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
-use ledger::{Body, Entry, Genesis, Ledger};
+use ledger::state::archive::EvictionPolicy;
+use ledger::{Body, Entry, Epoch, Genesis, Ledger};
 use parking_lot::RwLock;
 use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
 use tokio::sync::{mpsc, watch};
@@ -51,6 +52,8 @@ pub(crate) struct Batcher {
     pub(crate) prober: Arc<PeerProber>,
     /// The genesis, which the first leader proposes.
     pub(crate) genesis: Genesis,
+    /// Tells which epochs will be archived together, and so may share a block.
+    pub(crate) archiving: EvictionPolicy,
     pub(crate) offers: mpsc::Receiver<Offer>,
     /// Whether an alarm is raised, in which case this node proposes nothing.
     pub(crate) alarmed: watch::Receiver<bool>,
@@ -248,8 +251,12 @@ impl Batcher {
         let at = stamper.stamp();
         let mut batch = Batch::default();
         offers.into_iter().for_each(|offer| batch.add(offer));
+
+        let may_share = |earlier: &[Epoch], next| {
+            status::read(&self.ledger).may_share_block(earlier, next, &self.archiving)
+        };
         let mut entries = Vec::new();
-        for envelopes in entry_builder::split(&batch.envelopes) {
+        for envelopes in entry_builder::split(&batch.envelopes, may_share) {
             entries.push(entry_builder::entry(at, BodyKind::Envelopes, envelopes));
         }
         if !batch.attestations.is_empty() {

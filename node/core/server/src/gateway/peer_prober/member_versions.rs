@@ -9,7 +9,7 @@ use std::io;
 use ledger::log::action::{
     ACCESS_VERSION, BATCH_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION, RULES_5_VERSION, SAFEGUARDS_VERSION,
 };
-use ledger::log::entry::{JUMP_VERSION, NEWEST};
+use ledger::log::entry::{COMPACT_ARCHIVE_VERSION, JUMP_VERSION, NEWEST};
 use ledger::{Action, Genesis, NodeId};
 use raft::Disk;
 
@@ -55,7 +55,9 @@ impl MemberVersions {
     }
 
     pub(super) fn note_ledger(&mut self, registry: &Registry) {
-        let of_entries = if registry.has_replacements {
+        let of_entries = if registry.has_compact_archive {
+            COMPACT_ARCHIVE_VERSION
+        } else if registry.has_replacements {
             REPLACEMENT_VERSION
         } else if registry.has_access_entries {
             ACCESS_VERSION
@@ -144,7 +146,7 @@ impl MemberVersions {
         }
     }
 
-    fn check_version(&self, version: u8) -> Result<(), RequestError> {
+    pub(super) fn check_version(&self, version: u8) -> Result<(), RequestError> {
         if version <= self.implied.max(COMMON_VERSION) {
             return Ok(());
         }
@@ -277,6 +279,24 @@ mod tests {
         assert_eq!(versions.check_version(8), too_old);
         assert_eq!(versions.check(&Action::AdoptRules { rules: 5 }), too_old);
         assert_eq!(versions.check(&Action::AdoptRules { rules: 4 }), Ok(()));
+    }
+
+    #[test]
+    fn compact_tables_wait_for_the_last_member_and_then_imply_their_version() {
+        let mut versions = of_node_1();
+        versions.note_answer(2, report(9));
+        assert!(versions.check_version(9).is_err(), "node 3 is unknown");
+        versions.note_answer(3, report(8));
+        assert!(versions.check_version(9).is_err(), "node 3 is older");
+        versions.note_answer(3, report(9));
+        assert_eq!(versions.check_version(9), Ok(()));
+
+        let mut restarted = of_node_1();
+        restarted.note_ledger(&Registry {
+            has_compact_archive: true,
+            ..Registry::default()
+        });
+        assert_eq!(restarted.check_version(8), Ok(()));
     }
 
     #[test]

@@ -412,6 +412,11 @@ impl PeerProber {
             .collect()
     }
 
+    /// Whether entries of this version may be written.
+    pub(crate) fn is_read_by_all(&self, version: u8) -> bool {
+        self.state.lock().versions.check_version(version).is_ok()
+    }
+
     /// The members that hold back entries of this version.
     pub(crate) fn blockers(&self, version: u8) -> Vec<NodeId> {
         self.state.lock().versions.blockers(version).collect()
