@@ -123,6 +123,7 @@ impl Log {
                 self.cluster.apply(match self.cluster.now % 4 {
                     0 => Body::Checkpoint {},
                     1 => Body::EmptyBlock {},
+                    2 if self.cluster.now % 20 == 2 => Body::CompactArchive {},
                     _ => Body::Tick {},
                 });
             }

@@ -314,6 +314,17 @@ impl<S: Subject> Comparison<S> {
     /// Records an entry's first answers and updates the coverage counters. `seals_before` is the number of seals before the entry.
     fn record_entry(&mut self, index: u64, applied: book::Applied, seals_before: usize) {
         applied.reached.iter().for_each(|what| self.count(what));
+        let seals_epoch = |answered: &book::Answered| {
+            !answered.duplicate && matches!(&answered.answer, Answer::Epoch(seals, _) if !seals.is_empty())
+        };
+        if applied
+            .answers
+            .windows(2)
+            .any(|pair| pair.iter().all(seals_epoch))
+        {
+            self.count("a block shared by whole epochs");
+        }
+
         for (answered, asked) in applied.answers.iter().zip(applied.asked) {
             if answered.duplicate {
                 self.count("a retry that was a duplicate");

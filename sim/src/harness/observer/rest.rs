@@ -110,10 +110,15 @@ impl Observer {
             self.watch
                 .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &digests));
             for (epoch, files) in ledger.archived_epochs() {
-                if let Some((shared, _)) = ledger.group_of(epoch) {
+                if let Some((shared, part)) = ledger.group_of(epoch) {
                     self.watch.count("an epoch archived in a group", 1);
                     let supplement = u64::from(files.len() > shared.len());
                     self.watch.count("an epoch of a group archived again", supplement);
+                    if part.is_compact(shared) {
+                        self.watch.count("an epoch archived in a compact table", 1);
+                        self.watch
+                            .count("an epoch of a compact table archived again", supplement);
+                    }
                 }
             }
         }

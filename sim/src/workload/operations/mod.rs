@@ -5,6 +5,7 @@ mod batches;
 mod concurrent_settlements;
 mod invalid_requests;
 mod late_settlements;
+mod past_epochs;
 mod read_after_write;
 mod rules_v2;
 
@@ -210,6 +211,11 @@ impl Client {
     }
 
     async fn seal_epoch(&mut self) {
+        // The final checks read these epochs too, which only thorough runs have the time for.
+        if self.load.mix.thorough && self.rng.chance(PerMillion::percent(25)) {
+            return self.import_past_epochs().await;
+        }
+
         let epochs_back = self.rng.within(2..=LATE_EPOCHS + 1);
         let mut body = json!({"epoch": self.epoch().saturating_sub(epochs_back)});
         if self.rng.chance(PerMillion::percent(30)) {
