@@ -18,6 +18,7 @@
 //! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked readings, and a forwarder that awaits consent,
 //!   with its metrics. Made by `unfinished.sh`.
 //! - `cleared.tar.gz`: a node that `gridseal up` founded, with its log and with values that `import --clear` has marked. Made by `cleared.sh`.
+//! - `compact.tar.gz`: a node with compact archive tables, shared blocks and late files. Made by `compact.sh`.
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses. Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.

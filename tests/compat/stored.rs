@@ -5,7 +5,9 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::differences::assert_unchanged;
-use super::{adopted, extract, imported, recorded, versions};
+use super::market::with_copy;
+use super::parties::{self, FIRST, run};
+use super::{adopted, extract, fixtures, forward, imported, recorded, versions};
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, gridseal};
 
@@ -149,4 +151,33 @@ fn proves(cluster: &Cluster, epoch: u64, by: &str, keys: &str) {
         &keys.display().to_string(),
     ]);
     assert!(code == 0 && out.contains("VALID"), "{out}{error}");
+}
+
+#[test]
+fn compact_tables_are_read_corrected_and_accepted_by_a_recovery() {
+    for archive in fixtures("compact.tar.gz") {
+        with_copy(&archive, |nodes| {
+            parties::start(nodes);
+            let [node] = nodes;
+            for (action, body, response) in recorded(&node.dir.join("said.jsonl")) {
+                let current = Request::post(&node.api, &action, &body)
+                    .send()
+                    .expect("a response")
+                    .ok();
+                assert_unchanged(&format!("{action} {body}"), &response, &current);
+            }
+
+            // There were 24 epochs of 100 Wh, two of which were corrected to 150 and two to 120.
+            let late = format!("meterId=mill epoch={} drawn=3 label=late", FIRST + 1);
+            run(node, &format!("call balancing.setSettlement {late}"));
+            let bill = forward::bill(node, "mill", FIRST, FIRST + 23);
+            assert_eq!(bill["period"]["drawnKwh"], "2.543", "{bill}");
+            run(node, "audit");
+
+            // A recovery writes the files again, and compares them.
+            run(node, "member snapshot --id 1");
+            node.kill9();
+            run(node, "recover --yes");
+        });
+    }
 }
