@@ -174,10 +174,12 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
     assert_eq!(code, 0, "{out}{error}");
     assert_eq!(names(&backup.join("archive")), expected);
 
-    // A group's file is repaired as a whole.
+    // A group's file is repaired as a whole. Without the restart, the node would answer from the table that it has just decoded.
+    cluster.kill9(3);
     let damaged = files(&cluster, 3).remove(0);
     let content = std::fs::read(&damaged).expect("the file");
     std::fs::write(&damaged, vec![0; content.len()]).expect("the file");
+    cluster.restart(3);
     assert_eq!(shown(&cluster, 3, 15), shown(&cluster, 1, 15));
     assert_eq!(std::fs::read(&damaged).expect("the file"), content);
 }

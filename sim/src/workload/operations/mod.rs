@@ -45,12 +45,24 @@ impl Client {
         let rule = |asset| json!({"assetId": asset, "approvals": 1});
         let rules: Vec<Value> = community.audited.iter().map(rule).collect();
         let rules = rules.iter().map(|body| ("audit.setRule", body));
-        for (action, body) in upserts.chain(contracts).chain(roster).chain(rules) {
-            while matches!(
-                self.operate(action, body.clone(), Vec::new()).await,
-                Outcome::Unknown | Outcome::Refused(429 | 503, _)
-            ) {}
+
+        for (action, body) in upserts {
+            self.insist(action, body).await;
         }
+        // Once there are lifetime caps or audit rules, a request seals its epochs one at a time, and they share no block.
+        if self.load.mix.thorough && self.load.clients > 0 {
+            self.import_past_epochs().await;
+        }
+        for (action, body) in contracts.chain(roster).chain(rules) {
+            self.insist(action, body).await;
+        }
+    }
+
+    async fn insist(&mut self, action: &str, body: &Value) {
+        while matches!(
+            self.operate(action, body.clone(), Vec::new()).await,
+            Outcome::Unknown | Outcome::Refused(429 | 503, _)
+        ) {}
     }
 
     /// Performs operations until the faults end, and notes in `began_ms` when each begins.
