@@ -258,7 +258,10 @@ impl Client {
             let body = json!({"assetId": asset, "approvals": 1});
             self.call_any_node("audit.setRule", &body).await?;
         }
-        for epoch in FIRST_EPOCH - LATE_EPOCHS..=self.epoch() {
+
+        // An imported epoch that stayed unsealed would stay in memory, and no read would find damage to its group's files.
+        let recent = FIRST_EPOCH - LATE_EPOCHS..=self.epoch();
+        for epoch in self.imported_epochs().into_iter().chain(recent) {
             let mut rounds = 0..MAX_APPROVAL_ROUNDS;
             loop {
                 for asset in &community.audited {

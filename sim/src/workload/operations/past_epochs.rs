@@ -1,5 +1,6 @@
 //! Imports of past epochs, which one request seals together. The first seals share a block, and later imports correct them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,13 +16,25 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The epochs at which an import may begin. They are old enough for the archive, and lie on both sides of a day's end.
 const FIRST_EPOCHS: std::ops::RangeInclusive<u64> = 854..=866;
+const MAX_EPOCHS: u64 = 4;
 
 impl Client {
+    /// The epochs for which any client's import has reported a value.
+    pub(in crate::workload) fn imported_epochs(&self) -> BTreeSet<u64> {
+        let possible = *FIRST_EPOCHS.start()..*FIRST_EPOCHS.end() + MAX_EPOCHS;
+        let history = self.history.lock();
+        let reported = history.operations.iter().flat_map(|operation| &operation.settles);
+        reported
+            .map(|settled| settled.epoch)
+            .filter(|epoch| possible.contains(epoch))
+            .collect()
+    }
+
     /// Reports a value for each of some consecutive epochs, and seals them.
     pub(super) async fn import_past_epochs(&mut self) {
         let community = Arc::clone(&self.community);
         let first = self.rng.within(FIRST_EPOCHS);
-        let epochs = Vec::from_iter(first..first + self.rng.within(2..=4));
+        let epochs = Vec::from_iter(first..first + self.rng.within(2..=MAX_EPOCHS));
 
         let mut settles = Vec::new();
         for &epoch in &epochs {
