@@ -88,6 +88,26 @@ fn a_single_period_or_rows_that_disagree_are_a_guess_that_a_layout_can_settle() 
 }
 
 #[test]
+fn a_layout_of_0_9_0_still_reads_a_single_day_week_or_month() {
+    let start = date(2025, 1, 1);
+    for days in [1_i64, 7, 31] {
+        let end = start + days.days();
+        let file = format!("From,To,Consumption (kWh)\n{start},{end},31\n");
+        let layout = format!(
+            "time_format = '%F'\ntime_zone = 'Europe/Berlin'\n\
+             [[table]]\nheadings = ['From', 'To', 'Consumption (kWh)']\nlocal_times = true\nstep_seconds = [{}]\n\
+             [table.read]\ntime_zone = 'Europe/Berlin'\n\
+             [table.read.columns]\n'Consumption (kWh)' = {{ counter = false, flow = 'drawn', unit = 'kWh' }}\n",
+            days * 86_400
+        );
+
+        let found = try_read("a.csv", file.as_bytes(), &layout).expect("readable");
+        assert_eq!(between(&found, &[start, end]), [31_000], "{file}");
+        assert_eq!(guesses(&found), "each period ends as its end date begins");
+    }
+}
+
+#[test]
 fn a_month_covers_all_its_days() {
     let months = Vec::from_iter(date(2024, 2, 1).series(1.month()).take(4));
     for format in ["%Y-%m", "%b %Y", "%m/%Y"] {

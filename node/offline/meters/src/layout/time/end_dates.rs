@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use jiff::ToSpan as _;
 use jiff::civil::Date;
 
 use super::time_columns::{DateUnit, TimeCell, TimeColumns};
@@ -18,6 +19,14 @@ const EXCLUDED: &str = "each period ends as its end date begins";
 struct Period {
     start: Date,
     end: Date,
+}
+
+impl Period {
+    /// Whether it is a day, a week or whole months without its end date, as from 1 January to 1 February.
+    fn is_whole_without_end(self) -> bool {
+        let ends_after = |days: i64| self.start.saturating_add(days.days()) == self.end;
+        self.start.day() == self.end.day() || ends_after(1) || ends_after(7)
+    }
 }
 
 /// The number of periods that speak for either reading.
@@ -103,11 +112,7 @@ fn infer(table: &Candidate<'_>, periods: &[Period], unit: DateUnit, notes: &mut 
         // A saved layout has seen more of this supplier's periods.
         accepted.contains(INCLUDED)
     } else {
-        // 1 January to 1 February is a whole month without its end.
-        unit == DateUnit::Month
-            || periods
-                .iter()
-                .any(|period| period.start.day() != period.end.day())
+        unit == DateUnit::Month || !periods.iter().all(|period| period.is_whole_without_end())
     };
 
     let what = if is_included { INCLUDED } else { EXCLUDED };
@@ -119,6 +124,9 @@ fn infer(table: &Candidate<'_>, periods: &[Period], unit: DateUnit, notes: &mut 
     let is_unanimous = (evidence.included == 0) != (evidence.excluded == 0);
     notes.decide(if is_unanimous {
         decision.because(Reason::Proved).strict(Strict::Passes)
+    } else if !is_included && !accepted.contains(INCLUDED) {
+        // Layouts of 0.9.0 mean this reading without listing it.
+        decision.strict(Strict::Passes)
     } else {
         decision
     });
