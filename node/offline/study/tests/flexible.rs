@@ -101,6 +101,8 @@ fn behind_a_line_a_load_is_postponed_until_its_store_is_empty() {
         [600, 200, 0, 600, 1_000, 600, 200, 0]
     );
     assert_eq!(whole(&study, "variants", "unserved_wh"), [400; 2]);
+    // The store ends empty, and only the roof's two quarter-hours made up for postponed energy.
+    assert_eq!(whole(&study, "variants", "shifted_wh"), [1_000; 2]);
 }
 
 #[test]

@@ -160,12 +160,12 @@ impl Unit {
         self.demand.as_ref().map_or(0, |demand| demand[step].into())
     }
 
-    /// Returns the metered watt-hours that a flexible load didn't draw in their own quarter-hour.
+    /// Returns the watt-hours that a flexible load put off and drew later. What it never makes up for is not shifted.
     fn shifted(&self) -> Option<i64> {
         let steps = self.demand.as_ref()?.iter().zip(&self.schedule);
         Some(
             steps
-                .map(|(demand, drawn)| i64::from(demand - drawn).max(0))
+                .map(|(demand, drawn)| i64::from(drawn - demand).max(0))
                 .sum(),
         )
     }
