@@ -86,15 +86,17 @@ fn gate_the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
         "auction",
         "few-batteries",
         "tanks",
+        "joint-batteries",
+        "joint-tanks",
         "read-long",
         "read-small",
     ];
     assert_eq!(jobs, [each, each].concat(), "{report}");
-    let cut_share = rows[12]["cut_share"].as_f64().expect("the larger job with lines");
+    let cut_share = rows[14]["cut_share"].as_f64().expect("the larger job with lines");
     assert!((0.15..0.3).contains(&cut_share), "{cut_share}");
     let wide = std::fs::metadata(kept.join("20-wide/meters.csv")).expect("it is kept");
     assert_eq!(
-        (&rows[9]["values"], &rows[9]["bytes"]),
+        (&rows[11]["values"], &rows[11]["bytes"]),
         (&(25 * 192).into(), &wide.len().into())
     );
 }

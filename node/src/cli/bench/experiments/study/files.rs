@@ -20,6 +20,8 @@ const ROOFS: u32 = 4;
 const LINE_HOMES: usize = 20;
 /// Of ten homes, this many have a heat pump.
 const PUMPS: u32 = 3;
+/// The control `community` can plan only about a hundred flexible loads for a year.
+const MOST_PUMPS: usize = 30;
 /// The file of the heat pumps, which the pattern for the other meter files doesn't match.
 const PUMP_FILE: &str = "pumps.txt";
 /// Quarter-hours in a small file.
@@ -118,7 +120,7 @@ impl Town {
     }
 
     fn homes_with_pumps(self) -> impl Iterator<Item = u32> {
-        (0..self.homes).filter(|home| home % 10 < PUMPS)
+        (0..self.homes).filter(|home| home % 10 < PUMPS).take(MOST_PUMPS)
     }
 
     fn pumps(self, out: &mut BufWriter<File>) -> io::Result<()> {
@@ -191,10 +193,10 @@ impl Town {
 
     /// Like [`Self::community`], with a store in each home that has a heat pump. `kind` has the keys for a battery or a tank.
     /// Both read the pumps' file, so that they differ only in their stores.
-    pub(super) fn with_stores(self, kind: &str) -> String {
+    pub(super) fn with_stores(self, kind: &str, control: &str) -> String {
         let owners = Vec::from_iter(self.homes_with_pumps().map(name));
         let block = format!(
-            "[[battery]]\nname = 'store'\nmembers = {owners:?}\ncapacity = '3 kWh'\npower = '3 kW'\ncontrol = 'own-bill'\n{kind}\n"
+            "[[battery]]\nname = 'store'\nmembers = {owners:?}\ncapacity = '3 kWh'\npower = '3 kW'\ncontrol = '{control}'\n{kind}\n"
         );
         self.community(&block)
             .replace(FILES, &format!("{FILES}, {{ path = '{PUMP_FILE}' }}"))

@@ -22,6 +22,9 @@ const RATIO: u32 = 10;
 const PAUSE: Duration = Duration::from_millis(10);
 const BATTERIES: &str = "[[battery]]\nname = 'home'\nmembers = ['House*']\ncapacity = '6.4 kWh'\npower = '5 kW'\n\
                          efficiency = '95 %'\ncontrol = 'own-bill'\n";
+/// The keys that make a store a battery or a tank.
+const BATTERY: &str = "efficiency = '95 %'";
+const TANK: &str = "serves = 'Pump{member}'";
 /// The job that adds lines to the batteries.
 const LINES: &str = "lines";
 const AUCTION: &str = "[market]\nkind = 'uniform'\nbids = { random = 7 }\n";
@@ -81,7 +84,7 @@ pub(super) async fn run(
             let (bytes, totals) = generate(town, shape, folder.clone()).await?;
             for job in jobs(town, shape) {
                 let label = format!(
-                    "{:<13} {homes:>5} homes, {:>6.1} MB",
+                    "{:<15} {homes:>5} homes, {:>6.1} MB",
                     job.name,
                     bytes as f64 / 1e6
                 );
@@ -117,7 +120,7 @@ pub(super) async fn run(
 /// The studies of one shape of files. A job that measures reading has a single member, so that it computes no trades.
 ///
 /// `sharing` shares energy in proportion to demand, and the others add to that. The lines are overloaded in about a fifth of the
-/// quarter-hours, so that their job includes the cutting of load. `few-batteries` and `tanks` have stores in the same three of ten homes.
+/// quarter-hours, so that their job includes the cutting of load. The last four jobs have stores in the same homes.
 fn jobs(town: Town, shape: Shape) -> Vec<Job> {
     let job = |name, community, is_optional| Job {
         name,
@@ -132,8 +135,10 @@ fn jobs(town: Town, shape: Shape) -> Vec<Job> {
             job("batteries", town.community(BATTERIES), true),
             job(LINES, town.community(&(town.lines() + BATTERIES)), true),
             job("auction", town.community(AUCTION), true),
-            job("few-batteries", town.with_stores("efficiency = '95 %'"), true),
-            job("tanks", town.with_stores("serves = 'Pump{member}'"), true),
+            job("few-batteries", town.with_stores(BATTERY, "own-bill"), true),
+            job("tanks", town.with_stores(TANK, "own-bill"), true),
+            job("joint-batteries", town.with_stores(BATTERY, "community"), true),
+            job("joint-tanks", town.with_stores(TANK, "community"), true),
         ],
         Shape::Long => vec![read("read-long")],
         Shape::Small => vec![read("read-small")],
