@@ -79,9 +79,7 @@ impl Supply {
             check_arithmetic(part)?;
         }
 
-        comparison.warning = proved
-            .corrected
-            .and_then(|proved| self.other_corrections(&proved));
+        comparison.warning = self.other_corrections(&proved);
         Ok(comparison)
     }
 
@@ -126,15 +124,26 @@ impl Supply {
         }))
     }
 
-    fn other_corrections(&self, proved: &Part) -> Option<String> {
-        let stated = self.part_like(proved).map_or(0, Part::due);
-        (stated != proved.due()).then(|| {
+    fn other_corrections(&self, proved: &Supply) -> Option<String> {
+        let corrected = proved.corrected.as_ref()?;
+
+        // The next period's proof repeats this one. Unless it has changed, the invoice is just what the earlier bill showed.
+        let is_first_invoice = self
+            .billed
+            .as_ref()
+            .is_some_and(|part| part.period.range() == corrected.period.range());
+        if is_first_invoice && proved.billed.is_some() && !corrected.has_changes() {
+            return None;
+        }
+
+        let stated = self.part_like(corrected).map_or(0, Part::due);
+        (stated != corrected.due()).then(|| {
             format!(
                 "for {}, the invoice charges {}, but the change since the proof's earlier bill is {}. \
                  Check what earlier invoices charged for that period",
-                self.when(proved),
+                self.when(corrected),
                 decimal(stated, 6),
-                decimal(proved.due(), 6)
+                decimal(corrected.due(), 6)
             )
         })
     }
@@ -161,7 +170,7 @@ fn blocks(stated: &Part, proved: &Part) -> String {
     }
 
     let advice = if stated.block < proved.block {
-        "Ask the seller to bill the period again"
+        "Use a proof from the time of the invoice, and ask the seller for the correction unless a later invoice has it"
     } else {
         "Make a new proof"
     };

@@ -212,7 +212,7 @@ impl Part {
         })
     }
 
-    fn has_changes(&self) -> bool {
+    pub(super) fn has_changes(&self) -> bool {
         self.lines.iter().any(|line| line.before != line.after)
     }
 

@@ -238,3 +238,24 @@ fn the_comparison_says_what_it_leaves_open() {
         "{difference}"
     );
 }
+
+#[test]
+fn the_next_periods_proof_warns_of_an_invoice_only_after_a_change() {
+    let [house, mut ann] = proofs((3, 4));
+    let previous = house.since.expect("corrections").current.expect("a proof");
+    let supply = invoice(&previous).supply;
+    assert!(supply.compare(&ann).expect("no fault").warning.is_some());
+
+    let since = ann.since.as_mut().expect("corrections");
+    since.earlier = since.current.clone().expect("a proof");
+    assert_eq!(supply.compare(&ann), Ok(Default::default()));
+
+    // A buyer that bills the same period again expects only its changes.
+    let earlier = ann.since.expect("corrections").earlier;
+    let mut again = earlier.clone();
+    again.since = Some(Box::new(Since {
+        earlier,
+        current: None,
+    }));
+    assert!(supply.compare(&again).expect("no fault").warning.is_some());
+}
