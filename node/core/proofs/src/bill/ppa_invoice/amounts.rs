@@ -94,7 +94,9 @@ fn subjects(invoice: &Invoice) -> Result<Vec<Subject<'_>>, Malformed> {
         subjects.extend(supply.fee_months()?.into_iter().map(Subject::Fee));
     }
     if let Some(part) = &supply.corrected {
-        subjects.extend(part.lines.iter().map(|line| Subject::Correction(part, line)));
+        // Unchanged lines are embedded only for the verifier.
+        let changed = part.lines.iter().filter(|line| line.before != line.after);
+        subjects.extend(changed.map(|line| Subject::Correction(part, line)));
     }
     Ok(subjects)
 }

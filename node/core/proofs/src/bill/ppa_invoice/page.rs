@@ -172,7 +172,7 @@ impl Invoice {
             .as_ref()
             .is_some_and(|part| part.lines.is_empty())
         {
-            notes.push("No electricity was delivered in the period.".to_owned());
+            notes.push("No electricity was delivered under a PPA in the period.".to_owned());
         }
         notes.push(
             "Any electricity that we bought from you is left out, as are trades on a market.".to_owned(),

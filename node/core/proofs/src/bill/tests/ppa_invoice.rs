@@ -3,7 +3,9 @@
 use ledger::crypto::jws::base64url_decode;
 
 use super::*;
-use crate::bill::ppa_invoice::{Difference, Invoice, Letterhead, PageError, Sum, Supply, buyers, is_page};
+use crate::bill::ppa_invoice::{
+    Difference, Invoice, Letterhead, Line, PageError, Sum, Supply, buyers, is_page,
+};
 
 const MARKUP: &str = "<script>\"&</script>";
 
@@ -258,4 +260,28 @@ fn the_next_periods_proof_warns_of_an_invoice_only_after_a_change() {
         current: None,
     }));
     assert!(supply.compare(&again).expect("no fault").warning.is_some());
+}
+
+#[test]
+fn an_unchanged_line_is_compared_but_is_no_correction() {
+    let [house, ann] = proofs((3, 4));
+    let mut invoice = invoice(&house);
+    let amounts = invoice.to_json().expect("valid");
+
+    let sum = Sum {
+        energy: 1000,
+        amount: 100_000,
+    };
+    let corrected = invoice.supply.corrected.as_mut().expect("a period");
+    corrected.lines.push(Line {
+        contract: "steady".to_owned(),
+        price: 100_000,
+        before: sum,
+        after: sum,
+    });
+
+    let page = invoice.page().expect("valid");
+    assert!(!page.contains("PPA steady"));
+    assert_eq!(invoice.to_json().expect("valid"), amounts);
+    assert!(!is_accepted(&page, &ann), "the proof lacks that PPA");
 }
