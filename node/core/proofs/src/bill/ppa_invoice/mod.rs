@@ -63,6 +63,8 @@ pub enum Malformed {
     Repeated(String),
     #[error("it deducts an earlier charge for PPA {0} from a period that it bills for the first time")]
     Deduction(String),
+    #[error("it says that a negative amount of energy was billed before for PPA {0}")]
+    Negative(String),
     #[error("its figures are too large")]
     TooLarge,
 }

@@ -175,6 +175,10 @@ impl Supply {
                 if !seen.insert(line.key()) {
                     return Err(Malformed::Repeated(line.contract.clone()));
                 }
+                // No proof is compared with this figure, and a negative one would charge more than was delivered.
+                if line.before.energy < 0 {
+                    return Err(Malformed::Negative(line.contract.clone()));
+                }
             }
         }
 

@@ -4,7 +4,7 @@ use ledger::crypto::jws::base64url_decode;
 
 use super::*;
 use crate::bill::ppa_invoice::{
-    Difference, Invoice, Letterhead, Line, PageError, Sum, Supply, buyers, is_page,
+    Difference, Invoice, Letterhead, Line, Malformed, PageError, Sum, Supply, buyers, is_page,
 };
 
 const MARKUP: &str = "<script>\"&</script>";
@@ -284,4 +284,16 @@ fn an_unchanged_line_is_compared_but_is_no_correction() {
     assert!(!page.contains("PPA steady"));
     assert_eq!(invoice.to_json().expect("valid"), amounts);
     assert!(!is_accepted(&page, &ann), "the proof lacks that PPA");
+}
+
+#[test]
+fn a_correction_never_starts_from_negative_energy() {
+    let [house, _] = proofs((1, 2));
+    let mut invoice = invoice(&house);
+    let line = &mut invoice.supply.corrected.as_mut().expect("a period").lines[0];
+    line.before = Sum {
+        energy: -line.before.energy,
+        amount: -line.before.amount,
+    };
+    assert!(matches!(invoice.page(), Err(Malformed::Negative(_))));
 }
