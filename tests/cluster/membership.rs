@@ -239,7 +239,7 @@ fn gate_a_voter_that_joined_later_moves_and_leads() {
     };
     // By the log, while the others run.
     cluster.kill9(3);
-    let peer = cluster.relocate(3);
+    let peer = cluster.move_listener(3);
     cluster.spawn(3);
     epoch(&cluster, &[1, 2], 1);
     cluster.status_shows(0, &["node 3 only dials out"]);

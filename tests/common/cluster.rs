@@ -173,13 +173,22 @@ impl Cluster {
         jwk["x"].as_str().expect("x").to_owned()
     }
 
-    /// Gives a node that is down another peer address, and returns it. The cluster file has it; running nodes don't know.
+    /// Gives a node that is down another peer address, and returns it. The cluster file has it too.
     pub fn relocate(&mut self, id: u64) -> String {
         let node = self.nodes.get_mut(&id).expect("a node");
         node.peer = free_address().expect("a free port");
         node.bind_peer.clone_from(&node.peer);
         self.write_file();
         self.peer(id)
+    }
+
+    /// Makes a node listen at a new peer address from its next start on. The other nodes don't find that address in the cluster file.
+    pub fn move_listener(&mut self, id: u64) -> String {
+        let address = free_address().expect("a free port");
+        let node = self.nodes.get_mut(&id).expect("a node");
+        node.bind_peer.clone_from(&address);
+        self.write_file();
+        address
     }
 
     /// Kills a node and deletes it from the cluster file.
