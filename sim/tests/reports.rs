@@ -37,6 +37,18 @@ fn only_the_limits_and_dishonest_nodes_without_an_effect_never_struck() {
 }
 
 #[test]
+fn a_deaf_or_mute_leader_has_no_link_that_never_struck() {
+    for word in ["deaf", "mute"] {
+        let keys = format!("fault = [{{ at = '1200ms', do = '{word}', node = 'leader', for = '300ms' }}]");
+        let text = report(&keys, 0);
+        assert!(
+            text.contains("one-way partition") && !text.contains("never struck"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn a_trade_without_bills_fails_unless_its_dishonest_node_never_acted() {
     for (from_entry, code, verdict) in [(0, 1, "FAILED"), (9_999, 0, "PASSED")] {
         let keys = format!(

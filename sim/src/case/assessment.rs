@@ -13,6 +13,8 @@ use super::run_report::RunReport;
 use super::settings::DrawnSetting;
 use super::trade_result::{NO_BILLS, TradeResult};
 use super::verdict::Verdict;
+use crate::faults::timeline::EventKind;
+use crate::faults::{Fault, LEADER};
 use crate::program::ProgramReport;
 use crate::support::availability::Availability;
 use crate::support::latency::Latency;
@@ -48,6 +50,27 @@ pub(crate) struct Assessment<'a> {
     pub(crate) ok: bool,
 }
 
+/// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others struck, the skipped one was no link.
+fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault) -> bool {
+    let is_alike = |fault: &Fault| {
+        matches!(
+            (skipped.effect(), fault.effect()),
+            (Fault::OneWay(LEADER, _), Fault::OneWay(LEADER, _))
+                | (Fault::OneWay(_, LEADER), Fault::OneWay(_, LEADER))
+        )
+    };
+
+    let events = report
+        .timeline
+        .events
+        .iter()
+        .filter(|event| event.at_ms == due_ms);
+    let struck =
+        events.filter(|event| matches!(&event.what, EventKind::Resolved(fault, _) if is_alike(fault)));
+    let links = struck.count() as u64;
+    links > 0 && links + 1 >= nodes
+}
+
 impl<'a> Assessment<'a> {
     /// Assesses a scenario, which passes if its expectations are met. These may include a violation.
     pub(crate) fn new(case: &RunSpec, run: &'a RunReport) -> Self {
@@ -56,7 +79,10 @@ impl<'a> Assessment<'a> {
         let unreached = case.steps.iter();
         let unreached = unreached.filter(|(at_ms, fault)| *at_ms > report.end_ms() && !fault.is_ending());
         let unreached = unreached.map(|(at_ms, fault)| (*at_ms, fault, "the run ended before it"));
-        let missed = report.timeline.missed().chain(unreached);
+        let missed = report.timeline.missed();
+        let missed =
+            missed.filter(|(due_ms, fault, _)| !is_leaders_own_link(report, case.nodes, *due_ms, fault));
+        let missed = missed.chain(unreached);
         let mut missed = Vec::from_iter(missed.map(|(at_ms, fault, why)| Missed {
             at_ms,
             fault: fault.name(),
