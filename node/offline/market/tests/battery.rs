@@ -294,6 +294,36 @@ fn different_batteries_come_close_to_the_bound_and_never_worsen_the_start() {
 }
 
 #[test]
+fn a_street_of_flexible_loads_gets_nearly_all_that_it_can_save() {
+    const STEPS: usize = 200;
+    for seed in 0..20 {
+        let mut random = Random(seed << 32);
+        let mut tanks = Vec::new();
+        for _ in 0..random.between(2, 12) {
+            let demand = random.series(STEPS, 0, 400).into_iter();
+            let demand = demand.map(|energy| i32::try_from(energy).unwrap()).collect();
+            let capacity = random.between(500, 5000);
+            tanks.push(Battery::flexible_load(capacity, random.between(400, 1200), demand, true).unwrap());
+        }
+        let net = random.series(STEPS, -4000, 2000);
+        let (buy, sell) = random.prices(STEPS, true);
+        let start = tanks.iter().map(|tank| charge_on_arrival(tank, STEPS).unwrap());
+
+        let plan = community(&tanks, start.collect(), &net, Prices::new(&buy, &sell).unwrap()).unwrap();
+
+        for (tank, schedule) in tanks.iter().zip(&plan.schedules) {
+            tank.states(schedule).unwrap();
+        }
+        let saved = plan.start_cost - plan.cost;
+        assert!(
+            saved > 0 && (0..=saved / 100).contains(&plan.gap()),
+            "seed {seed}: saved {saved}, gap {}",
+            plan.gap()
+        );
+    }
+}
+
+#[test]
 fn unusual_prices_never_make_a_battery_raise_the_bill() {
     let mut random = Random(3 << 32);
     for case in 0..2_000 {

@@ -21,6 +21,10 @@ const LEVELS: usize = 16;
 const BANDS: u32 = 10;
 /// The rounds of turns for each band, and for the real bill.
 const ROUNDS: usize = 3;
+/// The bands of a draft, which has a single round in each.
+const DRAFT_BANDS: u32 = 6;
+/// A draft is kept if better schedules could add at most this share to what it saves.
+const MAX_DRAFT_GAP_PERCENT: i128 = 1;
 
 /// The result of [`community`]. Costs are in billionths of the currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +54,8 @@ impl CommunityPlan {
 /// The objective treats the community as one customer, so it leaves out fees on shared energy. For members with different tariffs, use
 /// [`PooledPrices`](super::PooledPrices); the costs and the bound then refer to the pooled prices, not to the sum of the members' bills.
 ///
-/// The time grows with steps × different batteries; with more than one kind, each is planned about 35 times.
+/// The time grows with steps × different batteries; with more than one kind, each is planned about 35 times. With flexible loads,
+/// seven times are enough if the lower bound then shows that at most another 1 % of the savings can be gained.
 pub fn community(
     batteries: &[Battery],
     start: Vec<Vec<i32>>,
@@ -121,10 +126,11 @@ fn plan(
         net,
         prices,
         load: net.to_vec(),
-        plans: Vec::new(),
-        values: Vec::new(),
+        plans: Vec::from_iter(fleets.iter().map(|_| Plan::default())),
+        values: vec![Vec::new(); fleets.len()],
     };
-    let lower_bound = turns.run();
+    let lower_bound = turns.run(prices.total_cost(&load_with(&start, net)));
+
     let mut schedules = vec![Vec::new(); batteries.len()];
     for ((fleet, plan), indices) in fleets.iter().zip(&turns.plans).zip(kinds.values()) {
         for (share, &index) in (0..).zip(indices) {
@@ -175,44 +181,63 @@ struct Turns<'a> {
 
 impl Turns<'_> {
     /// Plans all fleets, and returns the best lower bound found on the way.
-    fn run(&mut self) -> i128 {
-        let Prices { buy, sell } = self.prices;
-        self.plans = self
-            .fleets
-            .iter()
-            .map(|_| Plan {
-                moves: Vec::new(),
-                values: Vec::new(),
-            })
-            .collect();
-        self.values = vec![Vec::new(); self.fleets.len()];
+    fn run(&mut self, start_cost: i128) -> i128 {
         let mut bound = i128::MIN;
+
+        // Every flexible load is a kind of its own, so a street of them takes long. Within limits, no bound could vouch for a draft.
+        let has_loads = self.fleets.iter().any(|fleet| fleet.battery.load.is_some());
+        if has_loads && self.fleets.len() > 1 && self.connection.is_none() {
+            for band in 1..=DRAFT_BANDS {
+                self.round_in_band(band);
+            }
+            bound = self.bound();
+            self.round_on_bill();
+
+            let cost = self.prices.total_cost(&self.load);
+            if (cost - bound) * 100 <= (start_cost - cost) * MAX_DRAFT_GAP_PERCENT {
+                return bound;
+            }
+        }
+
         if self.fleets.len() > 1 {
-            // The first band is as wide as the batteries' joint reach in a step.
-            let reach: i64 = self
-                .fleets
-                .iter()
-                .map(|fleet| fleet.battery.power.min(fleet.battery.capacity) * fleet.count)
-                .sum();
-            for half_width in (1..=BANDS).map(|band| reach >> band) {
+            for band in 1..=BANDS {
                 for _ in 0..ROUNDS {
-                    match self.connection {
-                        Some(connection) => {
-                            self.round(|step| connection.levels::<{ 3 * LEVELS - 2 }>(step, half_width))
-                        }
-                        None => self.round(|step| band_levels(buy[step], sell[step], half_width)),
-                    }
+                    self.round_in_band(band);
                 }
                 bound = bound.max(self.bound());
             }
         }
+
         for _ in 0..ROUNDS.min(self.fleets.len()) {
-            match self.connection {
-                Some(connection) => self.round(|step| connection.levels::<4>(step, 0)),
-                None => self.round(|step| bill_levels(buy[step], sell[step])),
-            }
+            self.round_on_bill();
         }
         bound.max(self.bound())
+    }
+
+    /// Lets each fleet plan once, with the jumps in price spread over a band.
+    fn round_in_band(&mut self, band: u32) {
+        // The first band is as wide as the batteries' joint reach in a step.
+        let reach: i64 = self
+            .fleets
+            .iter()
+            .map(|fleet| fleet.battery.power.min(fleet.battery.capacity) * fleet.count)
+            .sum();
+        let half_width = reach >> band;
+
+        let Prices { buy, sell } = self.prices;
+        match self.connection {
+            Some(connection) => self.round(|step| connection.levels::<{ 3 * LEVELS - 2 }>(step, half_width)),
+            None => self.round(|step| band_levels(buy[step], sell[step], half_width)),
+        }
+    }
+
+    /// Lets each fleet plan once, at the real prices.
+    fn round_on_bill(&mut self) {
+        let Prices { buy, sell } = self.prices;
+        match self.connection {
+            Some(connection) => self.round(|step| connection.levels::<4>(step, 0)),
+            None => self.round(|step| bill_levels(buy[step], sell[step])),
+        }
     }
 
     fn bound(&self) -> i128 {

@@ -24,6 +24,7 @@ pub(super) struct Fleet<'a> {
 }
 
 /// The result of planning.
+#[derive(Default)]
 pub(super) struct Plan {
     /// For each step, the fall and the rise of the state through the terminals.
     pub(super) moves: Vec<[i64; 2]>,
