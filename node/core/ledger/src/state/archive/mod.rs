@@ -120,7 +120,7 @@ pub(crate) struct Archive {
     pub(crate) leaves: BTreeMap<u64, u32>,
     /// The groups, encoded separately, because only newer snapshots have them.
     pub(crate) groups: Groups,
-    /// The number of evictions since this ledger was created or restored.
+    /// The number of evictions since the last compaction.
     pub(crate) evictions: usize,
 }
 
