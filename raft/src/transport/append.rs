@@ -1,4 +1,7 @@
 //! The append lane: pipelined `AppendEntries` requests, with responses in the same order.
+//!
+//! A response names no request, so it always belongs to the oldest one in flight. A connection is therefore reused only after a
+//! session in which every request was answered, and is closed after any other.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
@@ -9,6 +12,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context as Task, Poll};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, Timeout, Unreachable};
 use openraft::network::RPCTypes;
@@ -33,17 +37,27 @@ const WINDOW_BYTES: usize = 8 << 20;
 
 type Answer = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
-/// By peer: a term, and how often entries or a snapshot have timed out or broken off in it since the peer last acknowledged any.
+/// By peer: how often entries or a snapshot have timed out or broken off since the peer last acknowledged any.
 #[derive(Default)]
-pub(crate) struct AppendFailures(Mutex<BTreeMap<u64, (u64, u32)>>);
+pub(crate) struct AppendFailures(Mutex<BTreeMap<u64, Failures>>);
+
+/// One peer's failures in the newest term that had any.
+#[derive(Default)]
+struct Failures {
+    term: u64,
+    count: u32,
+}
 
 impl AppendFailures {
+    /// Counts a failure, unless it is from an earlier term than those already counted.
     pub(super) fn add(&self, peer: u64, term: u64) {
         let mut all = self.0.lock();
-        let known = all.entry(peer).or_default();
-        *known = (*known).max((term, 0));
-        if known.0 == term {
-            known.1 = known.1.saturating_add(1);
+        let failures = all.entry(peer).or_default();
+        if term > failures.term {
+            *failures = Failures { term, count: 0 };
+        }
+        if term == failures.term {
+            failures.count = failures.count.saturating_add(1);
         }
     }
 
@@ -54,7 +68,9 @@ impl AppendFailures {
     /// The peers with more than one failure in this term. A single one may be due to a lost connection, or to a pause of this process.
     pub(crate) fn repeated(&self, term: u64) -> BTreeSet<u64> {
         let all = self.0.lock();
-        let repeated = all.iter().filter(|(_, (of, count))| *of == term && *count > 1);
+        let repeated = all
+            .iter()
+            .filter(|(_, failures)| failures.term == term && failures.count > 1);
         repeated.map(|(peer, _)| *peer).collect()
     }
 }
@@ -87,11 +103,13 @@ pub(super) struct Session<'s, S> {
     lane: &'s mut AppendLane,
     requests: S,
     requests_ended: bool,
+    /// `None` until the first request makes the session dial.
     frames: Option<Frames>,
-    /// The in-flight requests.
+    /// The in-flight requests, oldest first.
     open: VecDeque<InFlight>,
     /// The deadline for a response to the oldest request, or for progress in writing the queued data.
     deadline: Pin<Box<Sleep>>,
+    /// Whether an error or a rejection was returned, after which no response follows.
     ended: bool,
 }
 
@@ -102,7 +120,7 @@ struct InFlight {
     /// The peer's last matching log id once it accepts the request.
     end: Option<LogId>,
     /// The leader's term, if the request has entries.
-    entries_in: Option<u64>,
+    entries_term: Option<u64>,
 }
 
 /// The result of polling a session.
@@ -148,27 +166,15 @@ where
         if self.ended {
             return None;
         }
+
         if self.frames.is_none() {
             let first = self.requests.next().await?;
-            match dial(
-                &self.lane.context,
-                self.lane.target,
-                &self.lane.addr.0,
-                Lane::Append,
-            )
-            .await
-            {
-                Ok(frames) => self.frames = Some(frames),
-                Err(error) => {
-                    self.ended = true;
-                    return Some((Err(RPCError::Unreachable(Unreachable::new(&error))), self));
-                }
-            }
-            if let Err(error) = self.send(&first) {
+            if let Err(error) = self.connect_and_send(&first).await {
                 self.ended = true;
-                return Some((Err(RPCError::Network(NetworkError::new(&error))), self));
+                return Some((Err(error), self));
             }
         }
+
         match poll_fn(|cx| self.poll(cx)).await {
             Ok(Event::Done) => {
                 self.lane.idle = self.frames.take();
@@ -179,33 +185,59 @@ where
                 self.ended = answer.is_err();
                 Some((Ok(answer), self))
             }
-            Err(SessionError::TimedOut) => {
-                self.ended = true;
+            Err(error) => {
+                let error = self.fail(error);
+                Some((Err(error), self))
+            }
+        }
+    }
+
+    async fn connect_and_send(
+        &mut self,
+        first: &AppendEntriesRequest<TypeConfig>,
+    ) -> Result<(), RPCError<TypeConfig>> {
+        let dialled = dial(
+            &self.lane.context,
+            self.lane.target,
+            &self.lane.addr.0,
+            Lane::Append,
+        )
+        .await;
+        let frames = dialled.map_err(|error| RPCError::Unreachable(Unreachable::new(&error)))?;
+        self.frames = Some(frames);
+
+        self.send(first)
+            .map_err(|error| RPCError::Network(NetworkError::new(&error)))
+    }
+
+    /// Ends the session, and returns the error for openraft.
+    fn fail(&mut self, error: SessionError) -> RPCError<TypeConfig> {
+        self.ended = true;
+
+        match error {
+            SessionError::TimedOut => {
                 self.count_failure();
-                let timeout = Timeout {
+                RPCError::Timeout(Timeout {
                     action: RPCTypes::AppendEntries,
                     id: self.lane.context.identity.node,
                     target: self.lane.target,
                     timeout: self.lane.timeout,
-                };
-                Some((Err(RPCError::Timeout(timeout)), self))
+                })
             }
-            Err(SessionError::Behind) => {
-                self.ended = true;
+            SessionError::Behind => {
                 let behind = io::Error::other("the peer is too far behind to catch up from the log");
-                Some((Err(RPCError::Network(NetworkError::new(&behind))), self))
+                RPCError::Network(NetworkError::new(&behind))
             }
-            Err(SessionError::Io(error)) => {
-                self.ended = true;
+            SessionError::Io(error) => {
                 self.count_failure();
-                Some((Err(RPCError::Network(NetworkError::new(&error))), self))
+                RPCError::Network(NetworkError::new(&error))
             }
         }
     }
 
     /// Counts a failed connection, if entries were in flight on it.
     fn count_failure(&self) {
-        if let Some(term) = self.open.iter().find_map(|open| open.entries_in) {
+        if let Some(term) = self.open.iter().find_map(|open| open.entries_term) {
             self.lane.context.append_failures.add(self.lane.target, term);
         }
     }
@@ -214,16 +246,24 @@ where
         let Some(frames) = &mut self.frames else {
             return Err(io::ErrorKind::NotConnected.into());
         };
+
         let forged = self.lane.context.forge_entries(self.lane.target, request);
         frames.queue(wire::encode_append(forged.as_ref().unwrap_or(request)))?;
+
         let bytes = request.entries.iter().map(codec::entry_bytes).sum();
         let end = request.last_log_id();
-        let entries_in = (!request.entries.is_empty()).then_some(request.vote.leader_id.term);
+        let entries_term = (!request.entries.is_empty()).then_some(request.vote.leader_id.term);
         self.open.push_back(InFlight {
             bytes,
             end,
-            entries_in,
+            entries_term,
         });
+        debug_assert!(
+            self.open.len() <= WINDOW,
+            "a request is sent only if the window has room"
+        );
+
+        // The deadline is that of the oldest request, so later ones don't extend it.
         if self.open.len() == 1 {
             self.restart_deadline();
         }
@@ -251,46 +291,37 @@ where
         self.open.len() < WINDOW && bytes < WINDOW_BYTES
     }
 
+    /// Sends what the window allows, and waits for the next response.
     fn poll(&mut self, cx: &mut Task<'_>) -> Poll<Result<Event, SessionError>> {
-        let stuck = self.frames.as_ref().filter(|frames| !frames.is_flushed());
-        let stuck_at = stuck.map(Frames::written);
-        while !self.requests_ended && self.has_room() {
-            match self.requests.poll_next_unpin(cx) {
-                Poll::Ready(Some(request)) => self.send(&request)?,
-                Poll::Ready(None) => self.requests_ended = true,
-                Poll::Pending => break,
-            }
-        }
+        // Look for a blocked write before queueing more, which would always leave something to write.
+        let blocked = self.frames.as_ref().filter(|frames| !frames.is_flushed());
+        let blocked_at = blocked.map(Frames::written);
+        self.queue_requests(cx)?;
+
         let Some(frames) = &mut self.frames else {
             return Poll::Ready(Err(io::Error::from(io::ErrorKind::NotConnected).into()));
         };
         if let Poll::Ready(Err(error)) = frames.poll_flush(cx) {
             return Poll::Ready(Err(error.into()));
         }
-        let has_progressed = stuck_at.is_some_and(|at| frames.written() > at);
         if self.requests_ended && self.open.is_empty() && frames.is_flushed() {
             return Poll::Ready(Ok(Event::Done));
         }
+
+        // A large request on a slow link may outlast the timeout, so progress extends it. Only a previously blocked write counts as
+        // progress, because the kernel buffers the others even if the peer is dead.
+        let has_progressed = blocked_at.is_some_and(|at| frames.written() > at);
         if has_progressed {
-            // A large request on a slow link may outlast the timeout, so progress extends it. Only a previously blocked write counts as
-            // progress, because the kernel buffers the others even if the peer is dead.
             self.restart_deadline();
         }
+
+        // Read before checking the deadline, so that a response that has arrived counts even if this task runs late.
         if let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
             let frame = frame?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
-            let Some(answered) = self.open.pop_front() else {
-                return Poll::Ready(Err(io::Error::other(
-                    "unexpected response: no request is outstanding",
-                )
-                .into()));
-            };
-            if answered.entries_in.is_some() {
-                self.lane.context.append_failures.clear(self.lane.target);
-            }
-            self.restart_deadline();
-            let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;
+            let answer = self.accept_response(frame)?;
             return Poll::Ready(Ok(Event::Response(answer)));
         }
+
         if self.is_left_behind() {
             return Poll::Ready(Err(SessionError::Behind));
         }
@@ -298,6 +329,33 @@ where
             return Poll::Ready(Err(SessionError::TimedOut));
         }
         Poll::Pending
+    }
+
+    /// Takes the requests that openraft has ready, as far as the window has room.
+    fn queue_requests(&mut self, cx: &mut Task<'_>) -> io::Result<()> {
+        while !self.requests_ended && self.has_room() {
+            match self.requests.poll_next_unpin(cx) {
+                Poll::Ready(Some(request)) => self.send(&request)?,
+                Poll::Ready(None) => self.requests_ended = true,
+                Poll::Pending => break,
+            }
+        }
+        Ok(())
+    }
+
+    /// Completes the oldest request with this response.
+    fn accept_response(&mut self, frame: Bytes) -> io::Result<AppendResult<TypeConfig>> {
+        let Some(answered) = self.open.pop_front() else {
+            return Err(io::Error::other("unexpected response: no request is outstanding"));
+        };
+
+        // A response to a heartbeat doesn't show that entries get through.
+        if answered.entries_term.is_some() {
+            self.lane.context.append_failures.clear(self.lane.target);
+        }
+        self.restart_deadline();
+
+        wire::decode_append_answer(frame).map_err(io::Error::other)
     }
 }
 
@@ -319,25 +377,29 @@ where
         frames: reading,
         ended: Some(ended),
     };
+
     let mut answers = std::pin::pin!(append(requests));
-    let mut last = false;
+    let mut is_finished = false;
+
     poll_fn(move |cx| {
-        while !last && let Poll::Ready(answer) = answers.as_mut().poll_next(cx) {
+        while !is_finished && let Poll::Ready(answer) = answers.as_mut().poll_next(cx) {
             match answer {
                 Some(answer) => {
                     let answer = answer?;
-                    last = answer.is_err();
+                    is_finished = answer.is_err();
                     writing.queue([wire::encode_append_answer(&answer)])?;
                 }
-                None => last = true,
+                None => is_finished = true,
             }
         }
+
         let flushed = writing.poll_flush(cx)?;
-        if last {
+        if is_finished {
             // Close the write half after the last response. The leader then closes too, which ends the read half.
             std::task::ready!(flushed);
             return writing.poll_shutdown(cx);
         }
+
         // If the leader has closed the connection, stop without sending the outstanding responses.
         Pin::new(&mut end).poll(cx).map(|end| end.unwrap_or(Ok(())))
     })
@@ -364,6 +426,7 @@ impl Stream for Requests {
             Ok(None) => Ok(()),
             Err(error) => Err(error),
         };
+
         if let Some(ended) = ended.take() {
             // Sending fails only if the task that writes the responses has already ended.
             let _ = ended.send(end);

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::io;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context as Task, Poll};
 use std::time::Duration;
@@ -18,7 +18,7 @@ use futures::future::select;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use super::Context;
 use super::dial::dial;
@@ -35,6 +35,10 @@ const REVIEW: Duration = Duration::from_millis(250);
 
 /// The interval between keep-alives while a request is being received or handled.
 const KEEP_ALIVE: Duration = Duration::from_millis(500);
+/// The number of the response that is a keep-alive. No request has it.
+const KEEP_ALIVE_NUMBER: u64 = 0;
+/// The bytes of a frame that a request or response must leave free for its number and framing.
+const OVERHEAD_BYTES: usize = 64;
 /// The minimum time without incoming data after which a connection with outstanding requests is closed.
 const SILENCE: Duration = Duration::from_secs(2);
 /// The size in bytes above which requests use a second connection, so that they don't delay probes and reads on a slow link.
@@ -49,8 +53,32 @@ pub(crate) struct CallClient {
     connections: Arc<Mutex<Connections>>,
 }
 
-/// The connections, by peer, address, and whether they are for bulk requests.
-type Connections = BTreeMap<(u64, String, bool), mpsc::Sender<Request>>;
+/// The queue of each connection's task.
+type Connections = BTreeMap<ConnectionKey, mpsc::Sender<Request>>;
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ConnectionKey {
+    peer: u64,
+    addr: String,
+    size: RequestSize,
+}
+
+/// Which of the two connections to a peer a request uses; see [`BULK_BYTES`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum RequestSize {
+    Small,
+    Bulk,
+}
+
+impl RequestSize {
+    fn of(body: &Bytes) -> RequestSize {
+        if body.len() > BULK_BYTES {
+            RequestSize::Bulk
+        } else {
+            RequestSize::Small
+        }
+    }
+}
 
 struct Request {
     body: Bytes,
@@ -74,16 +102,18 @@ impl CallClient {
         request: Bytes,
         within: Duration,
     ) -> Result<Bytes, CallError> {
-        if request.len() + 64 > self.context.max_frame() {
+        if request.len() + OVERHEAD_BYTES > self.context.max_frame() {
             return Err(CallError::TooLarge(request.len()));
         }
+
         let (answer, answered) = oneshot::channel();
         let request = Request {
             body: request,
             deadline: Instant::now() + within,
             answer,
         };
-        let connection = self.connection(peer, addr, request.body.len() > BULK_BYTES);
+        let connection = self.connection(peer, addr, RequestSize::of(&request.body));
+
         let asking = async {
             if connection.send(request).await.is_err() {
                 return Err(io::Error::from(io::ErrorKind::ConnectionReset));
@@ -92,6 +122,7 @@ impl CallClient {
                 .await
                 .unwrap_or_else(|_| Err(io::ErrorKind::ConnectionReset.into()))
         };
+
         match timeout(within, asking).await {
             Err(_) => Err(CallError::Deadline(peer)),
             Ok(Ok(answer)) => Ok(answer),
@@ -104,21 +135,28 @@ impl CallClient {
     }
 
     /// Returns the connection to a peer, replacing it if it has closed.
-    fn connection(&self, peer: u64, addr: &str, bulk: bool) -> mpsc::Sender<Request> {
+    fn connection(&self, peer: u64, addr: &str, size: RequestSize) -> mpsc::Sender<Request> {
         let mut connections = self.connections.lock();
-        let key = (peer, addr.to_owned(), bulk);
+        let key_for = |size| ConnectionKey {
+            peer,
+            addr: addr.to_owned(),
+            size,
+        };
+        let key = key_for(size);
         if let Some(connection) = connections.get(&key)
             && !connection.is_closed()
         {
             return connection.clone();
         }
+
+        let fallback = match size {
+            RequestSize::Bulk => connections.get(&key_for(RequestSize::Small)).cloned(),
+            RequestSize::Small => None,
+        };
+
         let (tx, rx) = mpsc::channel(WINDOW);
         let context = Arc::clone(&self.context);
         let addr = addr.to_owned();
-        let fallback = connections
-            .get(&(peer, addr.clone(), false))
-            .filter(|_| bulk)
-            .cloned();
         self.context.seeds.spawn_for_peer(Box::pin(async move {
             run_connection(&context, peer, &addr, rx, fallback).await
         }));
@@ -137,7 +175,7 @@ async fn run_connection(
     mut requests: mpsc::Receiver<Request>,
     fallback: Option<mpsc::Sender<Request>>,
 ) {
-    let mut open = BTreeMap::new();
+    let mut open = InFlight::new();
     let silence = SILENCE.max(context.config.timing.append);
     let ended = match dial(context, peer, addr, Lane::Call).await {
         Ok(frames) => ask_all(frames, &mut requests, &mut open, silence).await,
@@ -149,9 +187,11 @@ async fn run_connection(
         }
     };
     let Err(error) = ended else { return };
+
+    // Close the queue before draining it, so that no request can arrive after the last one was answered.
     requests.close();
     let queued = std::iter::from_fn(|| requests.try_recv().ok());
-    for request in open.into_values().map(|(request, _)| request).chain(queued) {
+    for request in open.into_values().map(|sent| sent.request).chain(queued) {
         // Sending fails only if the caller has already timed out.
         let _ = request
             .answer
@@ -159,7 +199,7 @@ async fn run_connection(
     }
 }
 
-/// Passes requests on to another connection, until that ends or they pause.
+/// Passes requests on to another connection, until that one ends or none has come for [`DIVERSION_IDLE`].
 async fn divert(requests: &mut mpsc::Receiver<Request>, to: &mpsc::Sender<Request>) {
     let diverting = async {
         while let Ok(Some(request)) = timeout(DIVERSION_IDLE, requests.recv()).await {
@@ -169,78 +209,158 @@ async fn divert(requests: &mut mpsc::Receiver<Request>, to: &mpsc::Sender<Reques
     select(pin!(to.closed()), pin!(diverting)).await;
 }
 
-type InFlight = BTreeMap<u64, (Request, Instant)>;
+/// The requests that await a response, by their numbers.
+type InFlight = BTreeMap<u64, SentRequest>;
 
+struct SentRequest {
+    /// The request, without its body.
+    request: Request,
+    sent_at: Instant,
+}
+
+impl SentRequest {
+    /// Whether this request shows that the connection is dead: nothing has arrived for `silence` while it was waiting, or nothing at all
+    /// between its sending and its deadline.
+    fn shows_dead_connection(&self, last_heard: Instant, silence: Duration, now: Instant) -> bool {
+        // A request that used up its time while connecting still gets a quarter of `silence`.
+        let is_overdue = self.request.deadline.max(self.sent_at + silence / 4) <= now;
+        let is_unheard = self.sent_at >= last_heard;
+        (is_overdue && is_unheard) || last_heard.max(self.sent_at) + silence <= now
+    }
+}
+
+/// Sends requests and delivers their responses, until the queue is closed or the connection fails. The requests that are unanswered
+/// by then remain in `open`.
 async fn ask_all(
     mut frames: Frames,
     requests: &mut mpsc::Receiver<Request>,
     open: &mut InFlight,
     silence: Duration,
 ) -> io::Result<()> {
-    let mut number = 0u64;
-    let (mut heard, mut partial) = (Instant::now(), 0);
-    let mut review = pin!(sleep(REVIEW));
-    poll_fn(|cx| {
+    let last_heard = Instant::now();
+    let next_review = pin!(sleep(REVIEW));
+    let mut caller = Caller {
+        frames: &mut frames,
+        requests,
+        open,
+        silence,
+        last_number: 0,
+        last_heard,
+        partial_bytes: 0,
+        next_review,
+    };
+    poll_fn(|cx| caller.poll(cx)).await
+}
+
+/// The client's side of one connection.
+struct Caller<'a> {
+    frames: &'a mut Frames,
+    requests: &'a mut mpsc::Receiver<Request>,
+    open: &'a mut InFlight,
+    silence: Duration,
+    /// The number of the newest request.
+    last_number: u64,
+    /// When the last bytes arrived.
+    last_heard: Instant,
+    /// How much of an incomplete response had arrived by then.
+    partial_bytes: usize,
+    next_review: Pin<&'a mut Sleep>,
+}
+
+impl Caller<'_> {
+    fn poll(&mut self, cx: &mut Task<'_>) -> Poll<io::Result<()>> {
         loop {
-            while open.len() < WINDOW {
-                match requests.poll_recv(cx) {
-                    Poll::Ready(Some(mut request)) => {
-                        number += 1;
-                        let body = std::mem::take(&mut request.body);
-                        frames.queue(numbered(number, body))?;
-                        if open.is_empty() {
-                            review.as_mut().reset(Instant::now() + REVIEW);
-                        }
-                        open.insert(number, (request, Instant::now()));
-                    }
-                    Poll::Ready(None) => return Poll::Ready(Ok(())),
-                    Poll::Pending => break,
-                }
+            if self.poll_queue_requests(cx)?.is_ready() {
+                return Poll::Ready(Ok(()));
             }
-            if let Poll::Ready(Err(error)) = frames.poll_flush(cx) {
+            if let Poll::Ready(Err(error)) = self.frames.poll_flush(cx) {
                 return Poll::Ready(Err(error));
             }
-            let full = open.len() >= WINDOW;
-            while let Poll::Ready(frame) = frames.poll_next(cx) {
-                let Some(frame) = frame? else {
-                    return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into()));
-                };
-                heard = Instant::now();
-                let mut reader = Reader::new(frame);
-                let number = reader.u64("number").map_err(io::Error::other)?;
-                if let Some((request, _)) = open.remove(&number) {
-                    let _ = request.answer.send(Ok(reader.rest()));
-                }
-            }
-            if frames.partial() != partial {
-                (heard, partial) = (Instant::now(), frames.partial());
-            }
-            while !open.is_empty() && review.as_mut().poll(cx).is_ready() {
-                let now = Instant::now();
-                // The connection counts as dead if nothing has arrived for `silence`, or between sending a request and its deadline. A
-                // request that used up its time while connecting still gets a quarter of `silence`.
-                let is_silent = |(request, asked): &(Request, Instant)| {
-                    let overdue = request.deadline.max(*asked + silence / 4) <= now;
-                    (overdue && *asked >= heard) || heard.max(*asked) + silence <= now
-                };
-                if open.values().any(is_silent) {
-                    return Poll::Ready(Err(io::Error::new(
-                        io::ErrorKind::TimedOut,
-                        "the peer stopped responding",
-                    )));
-                }
-                open.retain(|_, (request, asked)| request.deadline > now || *asked >= heard);
-                review.as_mut().reset(now + REVIEW);
-            }
+            let was_full = self.is_window_full();
+
+            // Read before the review, so that a pause of this process isn't taken for the peer's silence.
+            self.deliver_responses(cx)?;
+            self.review_if_due(cx)?;
+
             // If the window was full, `requests` has no waker registered. So loop again if a slot has become free.
-            if !(full && open.len() < WINDOW) {
+            if !was_full || self.is_window_full() {
                 return Poll::Pending;
             }
         }
-    })
-    .await
+    }
+
+    fn is_window_full(&self) -> bool {
+        debug_assert!(self.open.len() <= WINDOW, "only a free slot admits a request");
+        self.open.len() >= WINDOW
+    }
+
+    /// Queues the waiting requests for sending, as far as the window allows. Ready once no more can come.
+    fn poll_queue_requests(&mut self, cx: &mut Task<'_>) -> Poll<io::Result<()>> {
+        while !self.is_window_full() {
+            let Some(mut request) = std::task::ready!(self.requests.poll_recv(cx)) else {
+                return Poll::Ready(Ok(()));
+            };
+
+            self.last_number += 1;
+            let body = std::mem::take(&mut request.body);
+            self.frames.queue(numbered(self.last_number, body))?;
+
+            // Reviews pause while no request is open.
+            if self.open.is_empty() {
+                self.next_review.as_mut().reset(Instant::now() + REVIEW);
+            }
+            let sent_at = Instant::now();
+            self.open
+                .insert(self.last_number, SentRequest { request, sent_at });
+        }
+        Poll::Pending
+    }
+
+    /// Hands the responses that have arrived to their callers, and notes any sign of life.
+    fn deliver_responses(&mut self, cx: &mut Task<'_>) -> io::Result<()> {
+        while let Poll::Ready(frame) = self.frames.poll_next(cx) {
+            let Some(frame) = frame? else {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            };
+            self.last_heard = Instant::now();
+
+            // A keep-alive matches no request, and neither does the response to one that a review has dropped.
+            let mut reader = Reader::new(frame);
+            let number = reader.u64("number").map_err(io::Error::other)?;
+            if let Some(sent) = self.open.remove(&number) {
+                let _ = sent.request.answer.send(Ok(reader.rest()));
+            }
+        }
+
+        if self.frames.partial() != self.partial_bytes {
+            self.last_heard = Instant::now();
+            self.partial_bytes = self.frames.partial();
+        }
+        Ok(())
+    }
+
+    /// Fails if the connection is dead, and otherwise drops the requests whose callers have given up.
+    fn review_if_due(&mut self, cx: &mut Task<'_>) -> io::Result<()> {
+        while !self.open.is_empty() && self.next_review.as_mut().poll(cx).is_ready() {
+            let now = Instant::now();
+            let is_dead = |sent: &SentRequest| sent.shows_dead_connection(self.last_heard, self.silence, now);
+            if self.open.values().any(is_dead) {
+                return Err(io::Error::new(
+                    io::ErrorKind::TimedOut,
+                    "the peer stopped responding",
+                ));
+            }
+
+            // An expired request stays if nothing has arrived since it was sent, because it may yet show that the connection is dead.
+            self.open
+                .retain(|_, sent| sent.request.deadline > now || sent.sent_at >= self.last_heard);
+            self.next_review.as_mut().reset(now + REVIEW);
+        }
+        Ok(())
+    }
 }
 
+/// The parts of a request's or response's frame.
 fn numbered(number: u64, content: Bytes) -> [Bytes; 2] {
     let mut head = BytesMut::with_capacity(8);
     head.put_u64(number);
@@ -259,36 +379,45 @@ pub(super) async fn serve(
 ) -> io::Result<()> {
     let mut working = FuturesUnordered::new();
     let mut keep_alive = Box::pin(sleep(KEEP_ALIVE));
-    let mut told = 0;
+    // How much of an incomplete request had arrived at the last keep-alive.
+    let mut acknowledged_bytes = 0;
+
     let mut step = move |cx: &mut Task<'_>| -> Poll<io::Result<()>> {
         loop {
             while let Poll::Ready(Some((number, answer))) = working.poll_next_unpin(cx) {
                 let answer: Bytes = answer;
-                if answer.len() + 64 > max_answer {
+                if answer.len() + OVERHEAD_BYTES > max_answer {
                     return Poll::Ready(Err(io::Error::other("the response is too large to send")));
                 }
                 frames.queue(numbered(number, answer))?;
             }
-            let partial = frames.partial();
-            let busy = !working.is_empty() || (partial > 0 && partial != told);
-            while busy && keep_alive.as_mut().poll(cx).is_ready() {
-                told = partial;
-                frames.queue(numbered(0, Bytes::new()))?;
+
+            // An incomplete request earns a keep-alive only while it grows. Otherwise a stalled transfer would never time out.
+            let partial_bytes = frames.partial();
+            let is_receiving = partial_bytes > 0 && partial_bytes != acknowledged_bytes;
+            let is_busy = !working.is_empty() || is_receiving;
+            while is_busy && keep_alive.as_mut().poll(cx).is_ready() {
+                acknowledged_bytes = partial_bytes;
+                frames.queue(numbered(KEEP_ALIVE_NUMBER, Bytes::new()))?;
                 keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE);
             }
+
             if let Poll::Ready(Err(error)) = frames.poll_flush(cx) {
                 return Poll::Ready(Err(error));
             }
+
             // Backpressure: read no more requests while too many are running, or while the peer doesn't read its responses.
             if working.len() >= WINDOW || frames.queued() >= WINDOW {
                 return Poll::Pending;
             }
+
             match frames.poll_next(cx)? {
                 Poll::Ready(Some(frame)) => {
                     let mut reader = Reader::new(frame);
                     let number = reader.u64("number").map_err(io::Error::other)?;
                     let request = reader.rest();
                     let service = Arc::clone(service);
+
                     if working.is_empty() {
                         keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE);
                     }

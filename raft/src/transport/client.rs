@@ -1,4 +1,7 @@
 //! Implements openraft's network traits: the client side of appends, votes, leadership transfers and snapshots.
+//!
+//! openraft knows nothing of quarantines, delayed campaigns or withheld snapshots. They are enforced here, by failing its request as if
+//! the peer were unreachable.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -43,12 +46,23 @@ type RpcError = RPCError<TypeConfig>;
 
 /// The TLS connections of recent pre-votes. The vote reuses them, so an election takes no more round trips than in plain text.
 #[derive(Default)]
-pub(crate) struct PreVoteConnections(Mutex<BTreeMap<u64, (Instant, Frames)>>);
+pub(crate) struct PreVoteConnections(Mutex<BTreeMap<u64, KeptConnection>>);
+
+struct KeptConnection {
+    usable_until: Instant,
+    frames: Frames,
+}
 
 impl PreVoteConnections {
+    fn keep(&self, peer: u64, frames: Frames, usable_until: Instant) {
+        self.0
+            .lock()
+            .insert(peer, KeptConnection { usable_until, frames });
+    }
+
     fn take(&self, peer: u64) -> Option<Frames> {
-        let (until, frames) = self.0.lock().remove(&peer)?;
-        (Instant::now() < until).then_some(frames)
+        let kept = self.0.lock().remove(&peer)?;
+        (Instant::now() < kept.usable_until).then_some(kept.frames)
     }
 }
 
@@ -115,23 +129,17 @@ impl PeerClient {
                 "this node is in quarantine",
             )));
         }
-        // openraft leaves it to the transport to enforce this timeout.
-        let deadline = option.hard_ttl();
+
         let mut body = BytesMut::new();
         body.put_u8(kind);
         body.put_slice(&codec::encode_postcard(request));
-        let dialing = async {
-            let (context, body) = (&self.context, body.freeze());
-            let Some(mut frames) = context.pre_voted.take(self.target) else {
-                return dial_with(context, self.target, &self.addr.0, Lane::Control, body).await;
-            };
-            frames.queue([body])?;
-            frames.flush().await?;
-            Ok(frames)
-        };
-        let mut frames = within(deadline, "dialing", dialing)
+
+        // openraft leaves it to the transport to enforce this timeout.
+        let deadline = option.hard_ttl();
+        let mut frames = within(deadline, "dialing", self.send_control(body.freeze()))
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
+
         // A voter syncs its vote before it responds, as it does an entry. openraft counts a late vote while its election is running.
         let deadline = match kind {
             VOTE => deadline.max(self.context.config.timing.append),
@@ -139,30 +147,42 @@ impl PeerClient {
         };
         let answer = within(deadline, "waiting for the response", frames.next())
             .await
-            .map_err(|e| {
-                if e.kind() == io::ErrorKind::TimedOut {
-                    RPCError::Timeout(Timeout {
-                        action: RPCTypes::Vote,
-                        id: self.context.identity.node,
-                        target: self.target,
-                        timeout: deadline,
-                    })
-                } else {
-                    RPCError::Network(NetworkError::new(&e))
-                }
-            })?;
+            .map_err(|error| self.no_response(&error, deadline))?;
+
         if kind == PRE_VOTE && frames.peer_key.is_some() {
             // Keep the TLS connection for the vote that follows, but only for half as long as the peer keeps it open.
             let until = Instant::now() + self.context.config.timing.connect / 2;
-            self.context
-                .pre_voted
-                .0
-                .lock()
-                .insert(self.target, (until, frames));
+            self.context.pre_voted.keep(self.target, frames, until);
         }
+
         let content =
             wire::open(answer).map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))?;
         postcard::from_bytes(&content).map_err(|e| RPCError::Network(NetworkError::new(&e)))
+    }
+
+    /// Sends a request on the connection of a recent pre-vote, or else on a new one. Returns that connection.
+    async fn send_control(&self, body: Bytes) -> io::Result<Frames> {
+        let Some(mut frames) = self.context.pre_voted.take(self.target) else {
+            return dial_with(&self.context, self.target, &self.addr.0, Lane::Control, body).await;
+        };
+
+        frames.queue([body])?;
+        frames.flush().await?;
+        Ok(frames)
+    }
+
+    /// The error for a control request that was sent, but got no response within `deadline`.
+    fn no_response(&self, error: &io::Error, deadline: Duration) -> RpcError {
+        if error.kind() != io::ErrorKind::TimedOut {
+            return RPCError::Network(NetworkError::new(error));
+        }
+
+        RPCError::Timeout(Timeout {
+            action: RPCTypes::Vote,
+            id: self.context.identity.node,
+            target: self.target,
+            timeout: deadline,
+        })
     }
 }
 
@@ -217,6 +237,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             let why = "this node delays its campaign";
             return Err(RPCError::Unreachable(Unreachable::from_string(why)));
         }
+
         self.control(PRE_VOTE, &wire::VoteRequest::from(request), &option)
             .await
     }
@@ -241,10 +262,12 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 "the snapshot is not stored yet",
             )));
         };
+
         let covered = snapshot.meta.last_log_id.map_or(0, |last| last.index());
         let term = vote.leader_id.term;
         let failures = &self.context.append_failures;
         let _retained = RetainedLog::after(covered, &self.context);
+
         let mut withheld = self.context.withheld.subscribe();
         tokio::select! {
             biased;
@@ -288,6 +311,7 @@ fn with_founding_entry(
 
 /// Retains the log after a snapshot that is being sent. It is a guard because openraft may drop the transfer at any point.
 struct RetainedLog<'a> {
+    /// The last index of the snapshot.
     covered: u64,
     context: &'a Arc<Context>,
 }
@@ -305,7 +329,9 @@ impl Drop for RetainedLog<'_> {
         if tokio::runtime::Handle::try_current().is_err() {
             return;
         }
-        let (covered, context) = (self.covered, Arc::clone(self.context));
+
+        let covered = self.covered;
+        let context = Arc::clone(self.context);
         self.context.seeds.spawn(async move {
             tokio::time::sleep(LOG_RETENTION).await;
             context.sending.send_modify(|sending| {

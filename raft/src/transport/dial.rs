@@ -114,6 +114,7 @@ pub(super) async fn dial_with(
     connected
 }
 
+/// Dials the peer, and also asks it for a call-back if the dial fails or is late. The first connection to pass its handshake wins.
 async fn race(
     context: &Context,
     target: u64,

@@ -21,6 +21,7 @@ pub(super) fn check(
     let (vote, Some(committed)) = log.vote_and_committed() else {
         return true;
     };
+
     // A deposed leader's entries may conflict without a fork. Pass its request on to openraft, which rejects it.
     let newest = vote.map_or(committed.leader_id, |vote| {
         vote.leader_id.max(committed.leader_id)
@@ -28,15 +29,13 @@ pub(super) fn check(
     if newest > request.vote.leader_id {
         return true;
     }
-    let ids = request.entries.iter().map(|entry| entry.log_id);
-    let Some(id) = request
-        .prev_log_id
-        .into_iter()
-        .chain(ids)
-        .find(|id| contradicts(id, &committed))
-    else {
+
+    let entry_ids = request.entries.iter().map(|entry| entry.log_id);
+    let mut ids = request.prev_log_id.into_iter().chain(entry_ids);
+    let Some(id) = ids.find(|id| contradicts(id, &committed)) else {
         return true;
     };
+
     let message = format!(
         "the leader, node {}, has an entry {} that differs from the one this node committed: a majority was started from older copies of \
          their data. This node has entries that they lost. Keep its data, stop all nodes, and choose one history with \

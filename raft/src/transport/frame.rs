@@ -12,18 +12,21 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf};
 use crate::network::BoxStream;
 use crate::tls::NodeKey;
 
+/// The size of the length and the checksum that precede a body.
 const HEAD_BYTES: usize = 8;
 /// Buffer bytes reserved for one read.
 const READ_BYTES: usize = 64 << 10;
 /// Shorter bodies are copied out of the read buffer, so that a cached entry doesn't keep the whole buffer alive.
 const COPY_BYTES: usize = READ_BYTES / 4;
 /// The maximum number of buffers in one vectored write.
-const PIECES: usize = 32;
+const MAX_WRITE_BUFFERS: usize = 32;
 
 /// A connection that carries frames, or one half of one.
 pub(super) struct Frames<S = BoxStream> {
     stream: S,
+    /// The bytes that were read, but not yet returned as a frame.
     inbox: BytesMut,
+    /// The bytes that were queued, but not yet written.
     outbox: VecDeque<Bytes>,
     /// The number of bytes written to the stream.
     written: u64,
@@ -32,6 +35,14 @@ pub(super) struct Frames<S = BoxStream> {
     max_frame: usize,
     /// The key that the peer authenticated with, if the connection is encrypted.
     pub(super) peer_key: Option<NodeKey>,
+}
+
+/// What the start of the receive buffer holds.
+enum Received {
+    /// The body of a whole frame.
+    Frame(Bytes),
+    /// Too little for a frame. At least this many more bytes are needed.
+    Incomplete { missing: usize },
 }
 
 impl Frames {
@@ -49,6 +60,7 @@ impl Frames {
 
     /// The stream, and what has arrived after the last frame.
     pub(super) fn into_parts(self) -> (BoxStream, BytesMut) {
+        debug_assert!(self.is_flushed(), "queued frames would be lost");
         (self.stream, self.inbox)
     }
 
@@ -98,13 +110,16 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
         let parts: Vec<Bytes> = parts.into_iter().filter(|part| !part.is_empty()).collect();
         let len = parts.iter().map(Bytes::len).sum::<usize>();
         let crc = parts.iter().fold(0, |crc, part| crc32c_append(crc, part));
-        let wire_len = u32::try_from(len).ok().filter(|_| len <= self.max_frame);
-        let Some(wire_len) = wire_len else {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidInput,
-                format!("a frame of {len} bytes is larger than {}", self.max_frame),
-            ));
+        let wire_len = match u32::try_from(len) {
+            Ok(wire_len) if len <= self.max_frame => wire_len,
+            _ => {
+                return Err(io::Error::new(
+                    io::ErrorKind::InvalidInput,
+                    format!("a frame of {len} bytes is larger than {}", self.max_frame),
+                ));
+            }
         };
+
         let mut head = BytesMut::with_capacity(HEAD_BYTES);
         head.put_u32(wire_len);
         head.put_u32(crc);
@@ -134,30 +149,37 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
             let slices: Vec<IoSlice<'_>> = self
                 .outbox
                 .iter()
-                .take(PIECES)
+                .take(MAX_WRITE_BUFFERS)
                 .map(|piece| IoSlice::new(piece))
                 .collect();
-            let mut written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, &slices))?;
+            let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, &slices))?;
             if written == 0 {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
+
             self.unflushed = true;
             self.written += written as u64;
-            while let Some(piece) = self.outbox.front_mut()
-                && written >= piece.len()
-            {
-                written -= piece.len();
-                self.outbox.pop_front();
-            }
-            if let Some(piece) = self.outbox.front_mut() {
-                piece.advance(written);
-            }
+            self.advance_outbox(written);
         }
+
         if self.unflushed {
             ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
             self.unflushed = false;
         }
         Poll::Ready(Ok(()))
+    }
+
+    /// Removes the bytes that were written from the queue. They may end in the middle of a buffer.
+    fn advance_outbox(&mut self, mut written: usize) {
+        while let Some(piece) = self.outbox.front_mut()
+            && written >= piece.len()
+        {
+            written -= piece.len();
+            self.outbox.pop_front();
+        }
+        if let Some(piece) = self.outbox.front_mut() {
+            piece.advance(written);
+        }
     }
 
     /// The async form of [`Frames::poll_flush`].
@@ -175,10 +197,11 @@ impl<S: AsyncRead + Unpin> Frames<S> {
     /// The body of the next frame; `None` when the peer has closed between two frames.
     pub(super) fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<Option<Bytes>>> {
         loop {
-            let missing = match self.cut()? {
-                Ok(body) => return Poll::Ready(Ok(Some(body))),
-                Err(missing) => missing,
+            let missing = match self.take_frame()? {
+                Received::Frame(body) => return Poll::Ready(Ok(Some(body))),
+                Received::Incomplete { missing } => missing,
             };
+
             self.inbox.reserve(missing.max(READ_BYTES));
             // `read_buf` is cancel-safe, so its future can be created anew on every poll.
             let read = ready!(pin!(self.stream.read_buf(&mut self.inbox)).poll(cx))?;
@@ -195,13 +218,16 @@ impl<S: AsyncRead + Unpin> Frames<S> {
         }
     }
 
-    /// Removes a frame from the receive buffer, or returns the minimum number of missing bytes.
-    fn cut(&mut self) -> io::Result<Result<Bytes, usize>> {
+    /// Removes a frame from the receive buffer, if it has arrived in full.
+    fn take_frame(&mut self) -> io::Result<Received> {
         let Some(head) = self.inbox.get(..HEAD_BYTES) else {
-            return Ok(Err(HEAD_BYTES - self.inbox.len()));
+            let missing = HEAD_BYTES - self.inbox.len();
+            return Ok(Received::Incomplete { missing });
         };
         let len = u32::from_be_bytes([head[0], head[1], head[2], head[3]]) as usize;
         let crc = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
+
+        // Check the length first, because the caller reserves memory for the missing bytes.
         if len > self.max_frame {
             let limit = self.max_frame;
             return Err(invalid(format!(
@@ -209,21 +235,23 @@ impl<S: AsyncRead + Unpin> Frames<S> {
             )));
         }
         if self.inbox.len() < HEAD_BYTES + len {
-            return Ok(Err(HEAD_BYTES + len - self.inbox.len()));
+            let missing = HEAD_BYTES + len - self.inbox.len();
+            return Ok(Received::Incomplete { missing });
         }
+
         self.inbox.advance(HEAD_BYTES);
-        let body = match len < COPY_BYTES {
-            true => {
-                let body = Bytes::copy_from_slice(&self.inbox[..len]);
-                self.inbox.advance(len);
-                body
-            }
-            false => self.inbox.split_to(len).freeze(),
+        let body = if len < COPY_BYTES {
+            let body = Bytes::copy_from_slice(&self.inbox[..len]);
+            self.inbox.advance(len);
+            body
+        } else {
+            self.inbox.split_to(len).freeze()
         };
+
         if crc32c_append(0, &body) != crc {
             return Err(invalid("corrupt frame: checksum mismatch".into()));
         }
-        Ok(Ok(body))
+        Ok(Received::Frame(body))
     }
 
     /// The number of bytes received of an incomplete frame.

@@ -32,16 +32,22 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
             Ok(status) => status.addrs.clone(),
             Err(_) => return,
         };
+
+        // Forget removed members, because their ids may be used again.
         met.retain(|peer| members.contains_key(peer) || *peer == context.identity.node);
         for (peer, addr) in &members {
+            if met.contains(peer) {
+                continue;
+            }
+
             // The handshake alone pins the peer's disk, so no request is sent.
-            if !met.contains(peer)
-                && (context.pins.knows(*peer) || greet(&context, *peer, &addr.0).await.is_ok())
-            {
+            let is_pinned = context.pins.knows(*peer) || greet(&context, *peer, &addr.0).await.is_ok();
+            if is_pinned {
                 context.pins.protect(*peer).await;
                 met.insert(*peer);
             }
         }
+
         if !members.keys().all(|peer| met.contains(peer)) {
             tokio::time::sleep(RETRY_INTERVAL).await;
         }

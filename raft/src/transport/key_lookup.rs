@@ -22,7 +22,7 @@ pub(super) const KEYS: u8 = 5;
 /// The minimum interval between lookups, which unauthenticated peers can trigger.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The maximum size of an accepted response in bytes: about a thousand keys.
-const RESPONSE_BYTES: usize = 32 << 10;
+const MAX_RESPONSE_BYTES: usize = 32 << 10;
 /// How long a node still counts as a member after it has left: a leader that removes itself then hands over.
 const HANDOVER: Duration = Duration::from_secs(2);
 
@@ -38,6 +38,7 @@ pub(super) fn answer(context: &Context) -> [Bytes; 2] {
 pub(crate) async fn look_up(context: Arc<Context>, tls: PeerTls, status: watch::Receiver<Status>) {
     loop {
         tls.unknown_key().await;
+
         let mut peers: BTreeMap<u64, String> = context.addresses.configured();
         peers.extend(
             status
@@ -47,24 +48,29 @@ pub(crate) async fn look_up(context: Arc<Context>, tls: PeerTls, status: watch::
                 .map(|(peer, addr)| (*peer, addr.0.clone())),
         );
         peers.remove(&context.identity.node);
+
         let mut asked: FuturesUnordered<_> = peers
             .iter()
             .map(|(peer, addr)| ask(&context, &tls, *peer, addr))
             .collect();
         // Errors are ignored here, because `dial` logs failed connections.
         while asked.next().await.is_some() {}
+
         sleep(PAUSE).await;
     }
 }
 
+/// Asks one peer for its registered keys. A peer that connects in plain text is not asked, since nothing proves who answers.
 async fn ask(context: &Context, tls: &PeerTls, peer: u64, addr: &str) -> io::Result<()> {
     let mut frames = dial(context, peer, addr, Lane::Control).await?;
     let Some(peer_key) = frames.peer_key else {
         return Ok(());
     };
-    frames.set_max_frame(RESPONSE_BYTES);
+
+    frames.set_max_frame(MAX_RESPONSE_BYTES);
     let asking = frames.ask([Bytes::from_static(&[KEYS])]);
     let answer = within(context.config.timing.connect, "waiting for the response", asking).await?;
+
     let keys = postcard::from_bytes(&wire::open(answer).map_err(io::Error::other)?);
     tls.report(peer, peer_key, keys.map_err(io::Error::other)?);
     Ok(())
@@ -72,23 +78,28 @@ async fn ask(context: &Context, tls: &PeerTls, peer: u64, addr: &str) -> io::Res
 
 /// Updates the members in `tls` until the status channel closes.
 pub(crate) async fn follow_members(tls: PeerTls, mut status: watch::Receiver<Status>) {
+    // The current members, and those that have left within the last `HANDOVER`.
     let mut recent = BTreeSet::new();
     loop {
         let members: BTreeSet<u64> = status.borrow().addrs.keys().copied().collect();
         recent.extend(&members);
         tls.set_members(recent.clone());
+
         let changed = async {
             let differs = |status: &Status| !status.addrs.keys().eq(&members);
             status.wait_for(differs).await.is_ok()
         };
-        let alive = match recent == members {
-            true => Ok(changed.await),
-            false => timeout(HANDOVER, changed).await,
+        let is_open = if recent == members {
+            changed.await
+        } else if let Ok(is_open) = timeout(HANDOVER, changed).await {
+            is_open
+        } else {
+            // Those that have left have had their time. The next round adds the current members again.
+            recent.clear();
+            true
         };
-        match alive {
-            Ok(true) => {}
-            Ok(false) => return,
-            Err(_) => recent.clear(),
+        if !is_open {
+            return;
         }
     }
 }

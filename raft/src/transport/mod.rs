@@ -115,7 +115,7 @@ pub(crate) use reachability::Reachability;
 pub(crate) use server::{Server, serve};
 pub(crate) use snapshot::install::Installer;
 pub(crate) use standing::run as keep_standing_connections;
-pub(crate) use survey::{LastHeard, Links, Query, Survey, is_quorum};
+pub(crate) use survey::{LastHeard, Leadership, Links, Query, Survey, is_quorum};
 pub(crate) use vacancy::{Cause, Vacancy};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
@@ -152,7 +152,7 @@ pub(crate) struct Context {
     pub(crate) call_backs: CallBacks,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,
-    /// The loss for which the node started in quarantine, unless its disk is a copy.
+    /// Describes the lost file for which the node started in quarantine, unless its disk is a copy.
     pub(crate) loss: Option<String>,
     /// The node that last confirmed its leadership during the quarantine.
     pub(crate) confirmed_leader: parking_lot::Mutex<Option<u64>>,

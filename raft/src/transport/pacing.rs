@@ -32,6 +32,7 @@ pub enum Candidacy {
 /// Decides when this node takes part in pre-votes.
 #[derive(Default)]
 pub(crate) struct Pacing {
+    /// The number of this node's requests for a vote that are unanswered.
     open_requests: AtomicUsize,
     held_until: Mutex<Option<Instant>>,
     candidacy: Mutex<Candidacy>,
@@ -77,6 +78,7 @@ impl Pacing {
         *self.candidacy.lock()
     }
 
+    /// Whether this node must not campaign now.
     pub(super) fn is_held(&self) -> bool {
         self.candidacy() == Candidacy::Withdrawn
             || self.held_until.lock().is_some_and(|until| Instant::now() < until)

@@ -9,7 +9,7 @@
 //!
 //! Only the first applies after a lost file, because nobody chose to go back to an earlier state.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ use super::handshake::hello::Lane;
 use super::{Context, Stage, wire, within};
 use crate::applier::Applier;
 use crate::status::Status;
-use crate::types::TypeConfig;
+use crate::types::{PeerAddr, TypeConfig};
 
 /// The control lane's request kind for a quarantined node's probe.
 pub(super) const PROBE: u8 = 4;
@@ -65,10 +65,12 @@ pub(super) async fn answer(context: &Context, raft: &Raft<TypeConfig, Applier>, 
             None => ProbeResponse::Copy,
         };
     }
+
     // Tell openraft that the peer's log may have become shorter. This fails if this node isn't the leader.
     if !matches!(raft.trigger().allow_next_revert(&from, true).await, Ok(Ok(()))) {
         return ProbeResponse::Other;
     }
+
     // The peer must also regain the entries that it acknowledged earlier, because they may still count towards a commit.
     let acknowledged = raft
         .metrics()
@@ -97,6 +99,64 @@ async fn probe(context: &Context, peer: u64, addr: &str) -> io::Result<ProbeResp
     postcard::from_bytes(&wire::open(answer).map_err(io::Error::other)?).map_err(io::Error::other)
 }
 
+/// A node whose leadership a majority has confirmed.
+struct ConfirmedLeader {
+    node: u64,
+    /// The quarantined node needs the log up to this index.
+    needed_index: u64,
+}
+
+/// The responses to one round of probes.
+struct Round {
+    me: u64,
+    /// By peer. `None` if the probe has failed.
+    responses: BTreeMap<u64, Option<ProbeResponse>>,
+}
+
+impl Round {
+    /// Probes all other nodes at once.
+    async fn probe_all(context: &Context, members: BTreeMap<u64, PeerAddr>) -> Round {
+        let me = context.identity.node;
+
+        // Ask the configured peers too: the entry that added the current leader to the membership may be among the lost ones.
+        let mut peers: BTreeMap<u64, String> = context.addresses.configured();
+        peers.extend(members.into_iter().map(|(peer, addr)| (peer, addr.0)));
+        peers.remove(&me);
+
+        let ask = async |(peer, addr): (&u64, &String)| (*peer, probe(context, *peer, addr).await.ok());
+        let responses = join_all(peers.iter().map(ask)).await;
+        Round {
+            me,
+            responses: responses.into_iter().collect(),
+        }
+    }
+
+    fn leader(&self) -> Option<ConfirmedLeader> {
+        self.responses
+            .iter()
+            .find_map(|(&node, &response)| match response {
+                Some(ProbeResponse::Leader(needed_index)) => Some(ConfirmedLeader { node, needed_index }),
+                _ => None,
+            })
+    }
+
+    /// The number of copies among these voters. This node counts as one.
+    fn copies_among(&self, voters: &BTreeSet<u64>) -> usize {
+        let is_copy =
+            |node: u64| node == self.me || self.responses.get(&node) == Some(&Some(ProbeResponse::Copy));
+        voters.iter().filter(|node| is_copy(**node)).count()
+    }
+
+    /// Whether at least half of each set of voters are copies, so that the others can never elect a leader.
+    fn shows_restore(&self, voters: &[BTreeSet<u64>]) -> bool {
+        !voters.is_empty() && voters.iter().all(|set| 2 * self.copies_among(set) >= set.len())
+    }
+
+    fn shows_only_copies(&self, voters: &[BTreeSet<u64>]) -> bool {
+        voters.iter().all(|set| self.copies_among(set) == set.len())
+    }
+}
+
 /// Runs until the quarantine has ended. `quarantine` is `None` after a lost file.
 pub(crate) async fn run(
     context: Arc<Context>,
@@ -105,14 +165,19 @@ pub(crate) async fn run(
     quarantine: Option<Quarantine>,
 ) -> io::Result<()> {
     let me = context.identity.node;
-    let (mut record, mut restoring_since) = match quarantine {
-        Some(Quarantine::Undecided(record)) => (Some(record), None),
-        Some(Quarantine::Restoring) => (None, Some(Instant::now())),
-        None => (None, None),
-    };
     let timing = &context.config.timing;
     let head_start = HEAD_START.max(4 * timing.election_max);
-    let mut target = None;
+
+    // After a lost file both stay `None`, so the node never takes part in a restore.
+    let mut record_restore = None;
+    let mut restoring_since = None;
+    match quarantine {
+        Some(Quarantine::Undecided(record)) => record_restore = Some(record),
+        Some(Quarantine::Restoring) => restoring_since = Some(Instant::now()),
+        None => {}
+    }
+
+    let mut needed_index = None;
     while context.stage() != Stage::Trusted {
         let Status {
             voters,
@@ -120,53 +185,47 @@ pub(crate) async fn run(
             applied,
             ..
         } = status.borrow().clone();
-        if target.is_some_and(|target| applied >= Some(target)) {
+        if needed_index.is_some_and(|needed| applied >= Some(needed)) {
             tracing::info!(applied, "caught up with the cluster; this node votes again");
             context.advance(Stage::Trusted);
             break;
         }
-        // Ask the configured peers too: the entry that added the current leader to the membership may be among the lost ones.
-        let mut peers: BTreeMap<u64, String> = context.addresses.configured();
-        peers.extend(addrs.into_iter().map(|(peer, addr)| (peer, addr.0)));
-        let others = peers.iter().filter(|(peer, _)| **peer != me);
-        let ask = async |(peer, addr): (&u64, &String)| (*peer, probe(&context, *peer, addr).await.ok());
-        let answers = join_all(others.map(ask)).await;
-        let leader = answers.iter().find_map(|(peer, answer)| match answer {
-            Some(ProbeResponse::Leader(index)) => Some((*peer, *index)),
-            _ => None,
-        });
-        let leader = match leader {
-            None if context.stage() == Stage::Campaigning => {
-                leadership(&context, &raft).await.map(|index| (me, index))
-            }
-            leader => leader,
-        };
-        if let Some((leader, index)) = leader {
-            *context.confirmed_leader.lock() = Some(leader);
-            target.get_or_insert(index);
+
+        // A node that campaigns may have become the leader itself.
+        let round = Round::probe_all(&context, addrs).await;
+        let mut leader = round.leader();
+        if leader.is_none() && context.stage() == Stage::Campaigning {
+            let confirmed = leadership(&context, &raft).await;
+            leader = confirmed.map(|needed_index| ConfirmedLeader {
+                node: me,
+                needed_index,
+            });
+        }
+
+        // The first index is enough, and a node might never catch up with one that keeps moving.
+        if let Some(leader) = leader {
+            *context.confirmed_leader.lock() = Some(leader.node);
+            needed_index.get_or_insert(leader.needed_index);
             context.advance(Stage::CatchingUp);
         }
-        let is_copy = |node: &&u64| **node == me || answers.contains(&(**node, Some(ProbeResponse::Copy)));
-        let copies = || {
-            voters
-                .iter()
-                .map(|set| (set.iter().filter(is_copy).count(), set.len()))
-        };
-        if !voters.is_empty()
-            && copies().all(|(copies, all)| 2 * copies >= all)
-            && let Some(record) = record.take()
+
+        // Record the restore before voting; see `Quarantine::Undecided`.
+        if round.shows_restore(&voters)
+            && let Some(record) = record_restore.take()
         {
             record.await?;
             restoring_since = Some(Instant::now());
         }
         if let Some(since) = restoring_since {
-            let campaign = since.elapsed() >= head_start || copies().all(|(copies, all)| copies == all);
-            context.advance(if campaign {
+            let may_campaign = since.elapsed() >= head_start || round.shows_only_copies(&voters);
+            let stage = if may_campaign {
                 Stage::Campaigning
             } else {
                 Stage::Voting
-            });
+            };
+            context.advance(stage);
         }
+
         sleep(PAUSE.max(timing.heartbeat)).await;
     }
     Ok(())

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// How long a peer may be unreachable before that is logged, to allow for late starts and restarts.
-const LONG: Duration = Duration::from_secs(5);
+const MIN_LOGGED_OUTAGE: Duration = Duration::from_secs(5);
 
 /// The peers that are unreachable or refuse this node.
 #[derive(Default)]
@@ -16,6 +16,7 @@ pub(crate) struct Reachability(Mutex<BTreeMap<u64, Outage>>);
 
 struct Outage {
     since: Instant,
+    /// The error that was last logged for this outage.
     logged: Option<String>,
 }
 
@@ -46,6 +47,7 @@ impl Reachability {
         self.0.lock().contains_key(&peer)
     }
 
+    /// Records an attempt, which has succeeded if there is no `error`. Returns what should be logged about it.
     fn news(&self, peer: u64, error: Option<&io::Error>) -> Option<Change> {
         let mut reachability = self.0.lock();
         let Some(error) = error else {
@@ -55,17 +57,20 @@ impl Reachability {
             since: Instant::now(),
             logged: None,
         });
+
         // A refusal lasts until an operator acts, so it is logged at once. Other errors are logged only if they persist.
         let refused = error.kind() == io::ErrorKind::PermissionDenied;
         let why = error.to_string();
         let is_news = match &outage.logged {
-            None => refused || outage.since.elapsed() >= LONG,
+            None => refused || outage.since.elapsed() >= MIN_LOGGED_OUTAGE,
             Some(logged) => refused && *logged != why,
         };
-        is_news.then(|| {
-            outage.logged = Some(why.clone());
-            Change::Outage(why)
-        })
+        if !is_news {
+            return None;
+        }
+
+        outage.logged = Some(why.clone());
+        Some(Change::Outage(why))
     }
 }
 

@@ -1,4 +1,7 @@
 //! The listening side: accepts the handshake, then dispatches by lane.
+//!
+//! A quarantine is enforced here, before openraft sees a request. Such a node takes entries and snapshots, and grants votes, only as
+//! far as its [`Stage`] allows. It always answers probes, surveys and requests for keys.
 
 use std::io;
 use std::sync::Arc;
@@ -15,8 +18,8 @@ use serde::Serialize;
 use super::call_back::{self, STANDING};
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
-use super::handshake;
 use super::handshake::hello::Lane;
+use super::handshake::{self, Accepted};
 use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
 use super::snapshot::install::Installer;
@@ -66,9 +69,10 @@ impl Server {
 
     async fn run(&self, stream: BoxStream, addr: String) {
         let accepting = handshake::accept(&self.context, stream);
-        let Some((frames, lane, from)) = self.guard.admit(&addr, accepting).await.flatten() else {
+        let Some(Accepted { frames, lane, from }) = self.guard.admit(&addr, accepting).await.flatten() else {
             return;
         };
+
         let ended = match lane {
             Lane::Append | Lane::Snapshot if !self.context.may_follow(from) => Ok(()),
             Lane::Append => {
@@ -82,13 +86,17 @@ impl Server {
             Lane::Call => call::serve(self.context.max_frame(), frames, from, &self.service).await,
             Lane::Attachment => attachment::serve(&self.context, frames).await,
         };
+
         if let Err(error) = ended {
             tracing::debug!(%addr, from, ?lane, %error, "a connection ended");
         }
     }
 
+    /// Passes appends to openraft, until the connection ends or one of them contradicts a committed entry.
     async fn appends(&self, frames: Frames) -> io::Result<()> {
-        let (log, context) = (self.log.clone(), Arc::clone(&self.context));
+        let log = self.log.clone();
+        let context = Arc::clone(&self.context);
+
         append::serve(frames, |requests| {
             let requests = requests.take_while(move |request| {
                 context.last_heard.note(&request.vote);
@@ -101,6 +109,7 @@ impl Server {
         .await
     }
 
+    /// Answers a request of the kind [`VOTE`] or [`PRE_VOTE`].
     async fn vote(
         &self,
         kind: u8,
@@ -119,6 +128,7 @@ impl Server {
         }
     }
 
+    /// Serves a connection of the control lane, one request at a time.
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
         let mut request = within(deadline, "waiting for the request", frames.next()).await?;
@@ -129,6 +139,7 @@ impl Server {
         while let Some((kind, content)) = split_control(&request) {
             frames.queue(self.answer(kind, content, from).await?)?;
             within(deadline, "sending the response", frames.flush()).await?;
+
             // Wait for the client's next request or its close. Closing first could reset the connection before the response is read.
             match within(deadline, "waiting for the peer to close", frames.next()).await {
                 Ok(next) => request = next,
@@ -138,27 +149,27 @@ impl Server {
         Ok(())
     }
 
+    /// Answers one request of the control lane. An error closes the connection without a response.
     async fn answer(&self, kind: u8, content: Bytes, from: u64) -> io::Result<[Bytes; 2]> {
         let malformed = |e: postcard::Error| io::Error::new(io::ErrorKind::InvalidData, e);
         let survey = Survey {
             context: &self.context,
             raft: &self.raft,
         };
+
         let answer = match kind {
-            PROBE => wire::good(codec::encode_postcard(
-                &quarantine::answer(&self.context, &self.raft, from).await,
-            )),
+            PROBE => success(&quarantine::answer(&self.context, &self.raft, from).await),
             SURVEY => {
                 let query = postcard::from_bytes(&content).map_err(malformed)?;
-                wire::good(codec::encode_postcard(
-                    &Box::pin(survey.answer(from, query)).await,
-                ))
+                success(&Box::pin(survey.answer(from, query)).await)
             }
             LINKS => {
                 let node = postcard::from_bytes(&content).map_err(malformed)?;
-                wire::good(codec::encode_postcard(&Box::pin(survey.answer_links(node)).await))
+                success(&Box::pin(survey.answer_links(node)).await)
             }
             KEYS => key_lookup::answer(&self.context),
+
+            // The requests below take part in elections.
             _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),
             PRE_VOTE if self.context.is_election_open(&self.log) => {
                 wire::failed("an election is in progress")
@@ -186,9 +197,13 @@ impl Server {
     }
 }
 
+fn success<A: Serialize>(answer: &A) -> [Bytes; 2] {
+    wire::good(codec::encode_postcard(answer))
+}
+
 fn encode<A: Serialize, E: std::fmt::Display>(answer: Result<A, E>) -> [Bytes; 2] {
     match answer {
-        Ok(answer) => wire::good(codec::encode_postcard(&answer)),
+        Ok(answer) => success(&answer),
         Err(error) => wire::failed(&error.to_string()),
     }
 }

@@ -78,14 +78,39 @@ pub(crate) struct Leadership {
 
 /// The newest leader that has sent this node a heartbeat or entries, and when it last did.
 #[derive(Default)]
-pub(crate) struct LastHeard(Mutex<Option<(Leadership, Instant)>>);
+pub(crate) struct LastHeard(Mutex<Option<Heard>>);
+
+/// A later leader compares greater, whenever it was heard. So a deposed leader's messages don't replace its successor's.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Heard {
+    leader: Leadership,
+    at: Instant,
+}
 
 impl LastHeard {
     pub(super) fn note(&self, vote: &Vote) {
-        let (term, node) = (vote.leader_id.term, vote.leader_id.node_id);
+        let leader = Leadership {
+            term: vote.leader_id.term,
+            node: vote.leader_id.node_id,
+        };
+
         let mut last = self.0.lock();
-        *last = (*last).max(Some((Leadership { term, node }, Instant::now())));
+        let at = Instant::now();
+        *last = (*last).max(Some(Heard { leader, at }));
     }
+
+    fn get(&self) -> Option<Heard> {
+        *self.0.lock()
+    }
+}
+
+/// The links with a peer that make its vote count towards a majority.
+#[derive(Clone, Copy)]
+enum Needed {
+    /// This node can dial it.
+    Outbound,
+    /// It can also dial this node.
+    TwoWay,
 }
 
 /// Whether `nodes` include a majority of every set of voters.
@@ -107,20 +132,19 @@ impl Survey<'_> {
     pub(crate) fn live_leader(self) -> Option<Leadership> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let (term, node) = (metrics.current_term, metrics.id);
-        let (leader, age) = match metrics.state {
-            ServerState::Leader => (
-                Leadership { term, node },
-                metrics.last_quorum_acked?.into_inner().elapsed(),
-            ),
-            _ => self
-                .context
-                .last_heard
-                .0
-                .lock()
-                .map(|(leader, at)| (leader, at.elapsed()))?,
-        };
-        (leader.term >= term && age < 2 * self.context.config.timing.election_max).then_some(leader)
+        let max_age = 2 * self.context.config.timing.election_max;
+
+        if metrics.state == ServerState::Leader {
+            let own = Leadership {
+                term: metrics.current_term,
+                node: metrics.id,
+            };
+            let age = metrics.last_quorum_acked?.into_inner().elapsed();
+            return (age < max_age).then_some(own);
+        }
+
+        let Heard { leader, at } = self.context.last_heard.get()?;
+        (leader.term >= metrics.current_term && at.elapsed() < max_age).then_some(leader)
     }
 
     /// The other members and their addresses.
@@ -182,15 +206,17 @@ impl Survey<'_> {
 
     /// Answers a request for the links of `node`.
     pub(super) async fn answer_links(self, node: u64) -> Option<Links> {
-        match node == self.context.identity.node {
-            true => Some(self.own_links().await),
-            false => self.ask_links(node, node).await.ok()?,
+        if node == self.context.identity.node {
+            return Some(self.own_links().await);
         }
+        self.ask_links(node, node).await.ok()?
     }
 
     /// Tests this node's links.
     pub(crate) async fn own_links(self) -> Links {
         let me = self.context.identity.node;
+
+        // For each node with a two-way link: whether it can lead.
         let mut can_lead = BTreeMap::new();
         for (peer, report) in self.ask_all(&Query::DialBack).await {
             if let Some(report) = report.filter(|report| report.reached.contains(&me)) {
@@ -198,6 +224,7 @@ impl Survey<'_> {
             }
         }
         can_lead.insert(me, self.can_lead());
+
         let fit = can_lead.iter().filter(|(_, can_lead)| **can_lead);
         Links {
             two_way: can_lead.keys().copied().collect(),
@@ -210,24 +237,15 @@ impl Survey<'_> {
     /// whose build has no surveys, because nobody can tell who is linked to that member.
     pub(crate) async fn nearby_links(self) -> Option<BTreeMap<u64, Links>> {
         let me = self.context.identity.node;
-        let ask = |peer| async move {
-            if let Some(links) = self.ask_links(peer, peer).await.ok()? {
-                return Some((peer, Some(links)));
-            }
-            let report = self.ask(peer, Query::TwoWayLinks).await.ok()?;
-            let links = report.map(|report| Links {
-                two_way: report.reached,
-                fit: None,
-                can_lead: report.can_lead,
-            });
-            Some((peer, links))
-        };
+        let ask = |peer| async move { Some((peer, self.ask_own_links(peer).await.ok()?)) };
         let (own, reached) = join(self.own_links(), join_all(self.peers().into_keys().map(ask))).await;
+
         let mut known = BTreeMap::new();
         for (peer, links) in reached.into_iter().flatten() {
             known.insert(peer, links?);
         }
-        // By node: a neighbour that reaches it.
+
+        // For each fit node that this one doesn't reach, find a neighbour that can pass the question on.
         let mut relays = BTreeMap::new();
         for (&peer, links) in known.iter().filter(|(peer, _)| own.two_way.contains(peer)) {
             for &node in links.fit.iter().flatten() {
@@ -236,15 +254,30 @@ impl Survey<'_> {
                 }
             }
         }
-        let relay = |(node, peer)| async move { Some((node, self.ask_links(peer, node).await.ok()??)) };
-        known.extend(
-            join_all(relays.into_iter().map(relay))
-                .await
-                .into_iter()
-                .flatten(),
-        );
+
+        let ask_through = |(node, peer)| async move {
+            let links = self.ask_links(peer, node).await.ok().flatten()?;
+            Some((node, links))
+        };
+        let relayed = join_all(relays.into_iter().map(ask_through)).await;
+        known.extend(relayed.into_iter().flatten());
+
         known.insert(me, own);
         Some(known)
+    }
+
+    /// Asks a peer for its own links, with the older query if it doesn't know [`LINKS`]. `None` if it knows neither.
+    async fn ask_own_links(self, peer: u64) -> io::Result<Option<Links>> {
+        if let Some(links) = self.ask_links(peer, peer).await? {
+            return Ok(Some(links));
+        }
+
+        let report = self.ask(peer, Query::TwoWayLinks).await?;
+        Ok(report.map(|report| Links {
+            two_way: report.reached,
+            fit: None,
+            can_lead: report.can_lead,
+        }))
     }
 
     /// Queries all other members, and returns the responses of those that were reached.
@@ -257,29 +290,17 @@ impl Survey<'_> {
     /// Answers a query of the node `from`.
     pub(crate) async fn answer(self, from: u64, query: Query) -> Report {
         let me = self.context.identity.node;
-        let mut reached = BTreeSet::from([me]);
-        match query {
-            Query::State => {}
-            Query::DialBack => reached.extend(self.ask(from, Query::State).await.is_ok().then_some(from)),
-            Query::Majority(ref voters) | Query::TwoWayMajority(ref voters) => {
-                let is_two_way = matches!(query, Query::TwoWayMajority(_));
-                let ask = |peer| async move {
-                    let simpler = if is_two_way { Query::DialBack } else { Query::State };
-                    let counts = match self.ask(peer, simpler).await.ok()? {
-                        Some(report) => report.can_vote && (!is_two_way || report.reached.contains(&me)),
-                        None => !is_two_way,
-                    };
-                    counts.then_some(peer)
-                };
-                let mut asked: FuturesUnordered<_> = self.peers().into_keys().map(ask).collect();
-                while !is_quorum(voters, &reached)
-                    && let Some(voter) = asked.next().await
-                {
-                    reached.extend(voter);
-                }
-            }
-            Query::TwoWayLinks => reached = self.own_links().await.two_way,
-        }
+        let reached = match query {
+            Query::State => BTreeSet::from([me]),
+            Query::DialBack => match self.ask(from, Query::State).await {
+                Ok(_) => BTreeSet::from([me, from]),
+                Err(_) => BTreeSet::from([me]),
+            },
+            Query::Majority(voters) => self.reach_majority(&voters, Needed::Outbound).await,
+            Query::TwoWayMajority(voters) => self.reach_majority(&voters, Needed::TwoWay).await,
+            Query::TwoWayLinks => self.own_links().await.two_way,
+        };
+
         Report {
             can_vote: self.can_store() && self.context.stage() >= Stage::Voting,
             can_lead: self.can_lead(),
@@ -288,10 +309,44 @@ impl Survey<'_> {
         }
     }
 
+    /// This node and the peers whose votes it could get. Returns as soon as they are a majority, so that broken links cost no time.
+    async fn reach_majority(self, voters: &[BTreeSet<u64>], needed: Needed) -> BTreeSet<u64> {
+        let ask = |peer| async move { self.could_get_vote(peer, needed).await.then_some(peer) };
+        let mut asked: FuturesUnordered<_> = self.peers().into_keys().map(ask).collect();
+
+        let mut reached = BTreeSet::from([self.context.identity.node]);
+        while !is_quorum(voters, &reached)
+            && let Some(voter) = asked.next().await
+        {
+            reached.extend(voter);
+        }
+        reached
+    }
+
+    /// Whether `peer` is able to vote, and has the needed links with this node.
+    async fn could_get_vote(self, peer: u64, needed: Needed) -> bool {
+        let query = match needed {
+            Needed::Outbound => Query::State,
+            Needed::TwoWay => Query::DialBack,
+        };
+        let Ok(report) = self.ask(peer, query).await else {
+            return false;
+        };
+
+        // A build without surveys sends no report. It has accepted the connection, but doesn't show that it can dial back.
+        let me = self.context.identity.node;
+        match needed {
+            Needed::Outbound => report.is_none_or(|report| report.can_vote),
+            Needed::TwoWay => report.is_some_and(|report| report.can_vote && report.reached.contains(&me)),
+        }
+    }
+
+    /// Whether this node's disk would store a vote.
     fn can_store(self) -> bool {
         !self.context.disk_hung.load(Ordering::Relaxed)
     }
 
+    /// Whether leadership may be handed to this node.
     fn can_lead(self) -> bool {
         self.can_store()
             && self.context.stage() >= Stage::Campaigning

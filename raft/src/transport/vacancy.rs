@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// How long a cause is evidence. Pre-votes repeat until there is a new leader, so an older cause had no effect.
-const VALID: Duration = Duration::from_secs(15);
+const MAX_AGE: Duration = Duration::from_secs(15);
 
 /// Why a leadership ended. Within a term, a later variant explains the earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,18 +31,32 @@ impl Cause {
 
 /// The best evidence since the newest leader was seen.
 #[derive(Default)]
-pub(crate) struct Vacancy(Mutex<Option<(Cause, Instant)>>);
+pub(crate) struct Vacancy(Mutex<Option<Evidence>>);
+
+/// Better evidence compares greater: first by its cause, and then by its time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Evidence {
+    cause: Cause,
+    at: Instant,
+}
+
+impl Evidence {
+    fn is_recent(&self) -> bool {
+        self.at.elapsed() < MAX_AGE
+    }
+}
 
 impl Vacancy {
     pub(crate) fn note(&self, cause: Cause) {
         let mut known = self.0.lock();
-        let recent = known.filter(|(_, at)| at.elapsed() < VALID);
-        *known = recent.max(Some((cause, Instant::now())));
+        let recent = known.filter(Evidence::is_recent);
+        let at = Instant::now();
+        *known = recent.max(Some(Evidence { cause, at }));
     }
 
     /// Returns the cause, if there is one, and forgets it.
     pub(crate) fn take(&self) -> Option<Cause> {
-        let (cause, at) = self.0.lock().take()?;
-        (at.elapsed() < VALID).then_some(cause)
+        let evidence = self.0.lock().take()?;
+        evidence.is_recent().then_some(evidence.cause)
     }
 }

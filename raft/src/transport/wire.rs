@@ -47,6 +47,7 @@ pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Vec<B
     codec::put_vote(&mut out, &request.vote);
     codec::put_opt_log_id(&mut out, request.prev_log_id.as_ref());
     codec::put_opt_log_id(&mut out, request.leader_commit.as_ref());
+
     // openraft limits entries per append, the log limits bytes per entry: both far below 32 bits.
     out.put_u32(u32::try_from(request.entries.len()).expect("a bounded batch"));
     for entry in &request.entries {
@@ -73,6 +74,7 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
     let leader_commit = reader
         .opt_log_id()?
         .filter(|commit| commit.leader_id <= vote.leader_id);
+
     let count = reader.u32("entry count")?;
     let mut entries: Vec<Entry> = Vec::new();
     for _ in 0..count {
@@ -81,6 +83,7 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
         let len = reader.u32("payload length")? as usize;
         entries.push(codec::entry_from_parts(head, reader.take(len, "payload")?)?);
     }
+
     reader.end("append")?;
     Ok(AppendEntriesRequest {
         vote,

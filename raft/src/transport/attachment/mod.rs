@@ -34,13 +34,15 @@ pub(super) async fn fetch(
     let mut frames = dial(context, peer, addr, Lane::Attachment).await?;
     frames.queue([codec::encode_postcard(attachment)])?;
     frames.flush().await?;
-    let has = within(
+
+    let response = within(
         deadline,
         "waiting for the response to an attachment request",
         frames.next(),
     )
     .await?;
-    wire::open(has).map_err(io::Error::other)?;
+    wire::open(response).map_err(io::Error::other)?;
+
     let wanted = std::slice::from_ref(attachment);
     let received = receive(&mut frames, &context.attachments, wanted, 0, deadline).await;
     if let Err(error) = &received
@@ -48,6 +50,7 @@ pub(super) async fn fetch(
     {
         context.refused(peer, &error.to_string());
     }
+
     let hold = received?.finish().await?;
     // The file is stored, so a failure to acknowledge it doesn't matter.
     let _ = answer(&mut frames, Bytes::new()).await;
@@ -67,12 +70,15 @@ pub(super) async fn serve(context: &Context, mut frames: Frames) -> io::Result<(
     let deadline = context.config.timing.snapshot_chunk;
     let request = within(deadline, "waiting for an attachment request", frames.next()).await?;
     let wanted: Attachment = postcard::from_bytes(&request).map_err(io::Error::other)?;
+
     match context.attachments.send(&wanted, Requester::Peer).await {
         Ok(sending) => {
             answer(&mut frames, Bytes::new()).await?;
             let Some(forger) = &context.forger else {
                 return send(context, &mut frames, 0, Source::Disk(Box::new(sending))).await;
             };
+
+            // A simulated dishonest node sends other content.
             let mut content = context.attachments.read_offered(&wanted).await?.to_vec();
             forger.file(&mut content);
             send(context, &mut frames, 0, Source::Memory(content.into())).await
@@ -104,11 +110,11 @@ impl Source {
 pub(super) async fn send(
     context: &Context,
     frames: &mut Frames,
-    place: u32,
+    index: u32,
     mut sending: Source,
 ) -> io::Result<()> {
     let deadline = context.config.timing.snapshot_chunk;
-    let begin = codec::encode_postcard(&place);
+    let begin = codec::encode_postcard(&index);
     ask(frames, deadline, [Bytes::from_static(&[FILE]), begin]).await?;
     while let Some(chunk) = sending.next(context.config.snapshots.chunk_bytes.max(1)).await? {
         ask(frames, deadline, [Bytes::from_static(&[CHUNK]), chunk]).await?;
@@ -117,7 +123,7 @@ pub(super) async fn send(
     Ok(())
 }
 
-/// Receives and checks one file, up to the response to its end marker.
+/// Receives and checks the file `listed[index]`. The caller responds to its end marker, once it has stored the file.
 ///
 /// # Errors
 /// The transfer failed, possibly because of a disk error on either side.
@@ -125,36 +131,44 @@ pub(super) async fn receive(
     frames: &mut Frames,
     attachments: &Attachments,
     listed: &[Attachment],
-    place: u32,
+    index: u32,
     deadline: Duration,
 ) -> io::Result<Draft> {
     let frame = within(deadline, "waiting for an attachment", frames.next()).await?;
-    let begun = (frame.first() == Some(&FILE))
-        .then(|| postcard::from_bytes::<u32>(&frame[1..]).ok())
-        .flatten();
-    let wanted = usize::try_from(place).ok().and_then(|place| listed.get(place));
-    let (Some(wanted), true) = (wanted, begun == Some(place)) else {
-        return Err(io::Error::other("received a different attachment than requested"));
+    let wanted = usize::try_from(index).ok().and_then(|index| listed.get(index));
+    let wanted = match wanted {
+        Some(wanted) if announced_index(&frame) == Some(index) => wanted,
+        _ => return Err(io::Error::other("received a different attachment than requested")),
     };
+
     let mut draft = attachments.begin(wanted.clone()).await?;
+    if let Err(error) = receive_chunks(frames, &mut draft, deadline).await {
+        draft.discard().await;
+        return Err(error);
+    }
+    Ok(draft)
+}
+
+/// The index in the frame that begins a file. `None` for any other frame.
+fn announced_index(frame: &[u8]) -> Option<u32> {
+    match frame {
+        [FILE, index @ ..] => postcard::from_bytes(index).ok(),
+        _ => None,
+    }
+}
+
+/// Writes chunks to the draft until the end marker, and then checks its content. Each round first acknowledges the previous frame.
+async fn receive_chunks(frames: &mut Frames, draft: &mut Draft, deadline: Duration) -> io::Result<()> {
     loop {
-        let received = async {
-            answer(frames, Bytes::new()).await?;
-            let frame = within(deadline, "waiting for an attachment chunk", frames.next()).await?;
-            match frame.first() {
-                Some(&CHUNK) => draft.write(frame.slice(1..)).await.map(|()| true),
-                Some(&END) => draft.check().map(|()| false),
-                _ => Err(io::Error::other(
+        answer(frames, Bytes::new()).await?;
+        let frame = within(deadline, "waiting for an attachment chunk", frames.next()).await?;
+        match frame.first() {
+            Some(&CHUNK) => draft.write(frame.slice(1..)).await?,
+            Some(&END) => return draft.check(),
+            _ => {
+                return Err(io::Error::other(
                     "invalid frame: expected an attachment chunk or its end",
-                )),
-            }
-        };
-        match received.await {
-            Ok(true) => {}
-            Ok(false) => return Ok(draft),
-            Err(error) => {
-                draft.discard().await;
-                return Err(error);
+                ));
             }
         }
     }

@@ -15,6 +15,7 @@ pub(crate) async fn run(context: Arc<Context>, members: impl Fn() -> BTreeMap<u6
     let attachments = &context.attachments;
     loop {
         let damaged = attachments.next_damaged(RETRY_INTERVAL).await;
+
         let mut refusals = Vec::new();
         for (peer, addr) in members() {
             if peer == context.identity.node {
@@ -29,6 +30,7 @@ pub(crate) async fn run(context: Arc<Context>, members: impl Fn() -> BTreeMap<u6
                 Err(error) => refusals.push(format!("node {peer}: {error}")),
             }
         }
+
         if refusals.is_empty() {
             refusals.push("there are no other members".to_owned());
         }

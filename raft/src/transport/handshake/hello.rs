@@ -31,6 +31,8 @@ const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different on
 /// The maximum frame size before a peer is identified, in bytes.
 pub(crate) const HELLO_BYTES: usize = 512;
 
+/// The first byte of a response that accepts a hello.
+pub(super) const WELCOME: u8 = 0;
 /// The byte in the place of the lane that marks a [`CallBack`].
 const CALL_BACK: u8 = 0;
 
@@ -86,6 +88,7 @@ pub(super) fn refusal_mac(secret: &Secret, cluster: &[u8; 32], by: u64, of: u64,
     mac.finalize().into_bytes().into()
 }
 
+/// Writes the fields that a hello and a call-back share.
 fn put_head(out: &mut BytesMut, us: &Identity, target: u64, lane: u8) {
     out.put_slice(MAGIC);
     out.put_u16(*SUPPORTED.start());
@@ -149,12 +152,15 @@ pub(super) fn tls_hello(hello: &[u8], required: bool, hints: &[KeyHint], client_
     out.put_slice(MAGIC);
     out.put_u16(if required { TLS_VERSION } else { *SUPPORTED.start() });
     out.put_u16(TLS_VERSION);
+
+    // Only the versions differ from the plain hello.
     out.put_slice(&hello[out.len()..]);
     if required {
         // Blank the disk id and the MAC, which an eavesdropper could replay to a node that still accepts plain text.
         let len = out.len();
         out[len - PROOF_BYTES..].fill(0);
     }
+
     put_hints(&mut out, hints);
     out.put_slice(client_hello);
     out.freeze()
@@ -180,9 +186,11 @@ impl TlsOffer {
         if magic[..] != MAGIC[..] || *versions.start() < FIRST_RANGE || !versions.contains(&TLS_VERSION) {
             return None;
         }
+
         reader.u8("lane").ok()?;
         let cluster = reader.bytes32("cluster").ok()?;
-        let (from, to) = (reader.u64("from").ok()?, reader.u64("to").ok()?);
+        let from = reader.u64("from").ok()?;
+        let to = reader.u64("to").ok()?;
         reader.take(PROOF_BYTES, "disk and MAC").ok()?;
         Some(TlsOffer {
             allows_plain: *versions.start() < TLS_VERSION,
@@ -198,7 +206,7 @@ impl TlsOffer {
 /// The welcome after which the TLS handshake continues.
 pub(super) fn tls_welcome(hints: &[KeyHint]) -> Bytes {
     let mut out = BytesMut::new();
-    out.put_u8(0);
+    out.put_u8(WELCOME);
     out.put_u16(TLS_VERSION);
     put_hints(&mut out, hints);
     out.freeze()
@@ -207,8 +215,13 @@ pub(super) fn tls_welcome(hints: &[KeyHint]) -> Bytes {
 /// The hints of a [`tls_welcome`]; `None` for any other response.
 pub(super) fn read_tls_welcome(welcome: Bytes) -> Option<Vec<KeyHint>> {
     let mut reader = Reader::new(welcome);
-    let head = (reader.u8("welcome").ok()?, reader.u16("version").ok()?);
-    read_hints(&mut reader).filter(|_| head == (0, TLS_VERSION))
+    let kind = reader.u8("welcome").ok()?;
+    let version = reader.u16("version").ok()?;
+    if kind != WELCOME || version != TLS_VERSION {
+        return None;
+    }
+
+    read_hints(&mut reader)
 }
 
 fn put_hints(out: &mut BytesMut, hints: &[KeyHint]) {
@@ -229,67 +242,94 @@ fn common(theirs: &RangeInclusive<u16>, ours: &RangeInclusive<u16>) -> Result<u1
     if newest >= *theirs.start().max(ours.start()) {
         return Ok(newest);
     }
-    let name = |range: &RangeInclusive<u16>| match range.start() == range.end() {
-        true => range.end().to_string(),
-        false => format!("{} to {}", range.start(), range.end()),
-    };
+
     Err(format!(
         "peer protocol {}; this node speaks {}",
-        name(theirs),
-        name(ours)
+        describe_versions(theirs),
+        describe_versions(ours)
     ))
 }
 
-/// Validates a hello. Returns the negotiated version, the lane, and the sender's node and disk ids.
-pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64, u128), Refusal> {
+fn describe_versions(range: &RangeInclusive<u16>) -> String {
+    if range.start() == range.end() {
+        range.end().to_string()
+    } else {
+        format!("{} to {}", range.start(), range.end())
+    }
+}
+
+/// Reads the protocol versions that the sender of a hello supports. The oldest hellos name only one.
+fn read_versions(reader: &mut Reader) -> Result<RangeInclusive<u16>, Malformed> {
+    let oldest = reader.u16("version")?;
+    if oldest < FIRST_RANGE {
+        return Ok(oldest..=oldest);
+    }
+
+    let newest = reader.u16("version")?;
+    Ok(oldest..=newest)
+}
+
+/// The fields of a hello after its versions, before any is checked.
+struct Claims {
+    lane: u8,
+    cluster: [u8; 32],
+    from: u64,
+    to: u64,
+    disk: u128,
+    mac: [u8; 32],
+}
+
+impl Claims {
+    fn read(reader: &mut Reader) -> Result<Claims, Malformed> {
+        Ok(Claims {
+            lane: reader.u8("lane")?,
+            cluster: reader.bytes32("cluster")?,
+            from: reader.u64("from")?,
+            to: reader.u64("to")?,
+            disk: reader.u128("disk")?,
+            mac: reader.bytes32("MAC")?,
+        })
+    }
+
+    /// Whether these claims were made for this lane by a node that knows the secret.
+    fn are_authentic(&self, secret: &Secret, lane: Lane) -> bool {
+        let expected = mac(secret, &self.cluster, self.from, self.to, lane, self.disk);
+        expected.verify_slice(&self.mac).is_ok()
+    }
+}
+
+/// A hello from another node of this cluster that knows the secret. Its disk is not yet compared with the pinned one.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ValidHello {
+    /// The newest protocol version that both sides support.
+    pub(super) version: u16,
+    pub(super) lane: Lane,
+    pub(super) from: u64,
+    /// The id of the sender's disk.
+    pub(super) disk: u128,
+}
+
+/// Validates a hello.
+pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<ValidHello, Refusal> {
     let mut reader = Reader::new(hello);
     let magic = reader.take(MAGIC.len(), "magic").map_err(Refusal::other)?;
     if magic[..] != MAGIC[..] {
         return Err(Refusal::other("not a peer"));
     }
-    let mut versions = || {
-        let oldest = reader.u16("version")?;
-        let newest = match oldest < FIRST_RANGE {
-            true => oldest,
-            false => reader.u16("version")?,
-        };
-        Ok(oldest..=newest)
-    };
-    let theirs = versions().map_err(|e: Malformed| Refusal::other(e))?;
+
     // Check the version before parsing the rest, whose layout may differ in other versions.
+    let theirs = read_versions(&mut reader).map_err(Refusal::other)?;
     let version = common(&theirs, &SUPPORTED).map_err(|reason| Refusal {
         code: Code::NoCommonVersion,
         reason,
     })?;
-    let mut fields = || {
-        Ok((
-            reader.u8("lane")?,
-            reader.bytes32("cluster")?,
-            reader.u64("from")?,
-            reader.u64("to")?,
-            reader.u128("disk")?,
-            reader.bytes32("MAC")?,
-        ))
-    };
-    let (lane, cluster, from, to, disk, shown) = fields().map_err(|e: Malformed| Refusal::other(e))?;
-    if cluster != us.cluster {
-        let generation = |group| generation_of(group, &us.cluster);
-        let authentic = |lane| {
-            mac(secret, &cluster, from, to, lane, disk)
-                .verify_slice(&shown)
-                .is_ok()
-        };
-        if let Some((theirs, ours)) = generation(&cluster).zip(generation(&us.cluster))
-            && Lane::from(lane).is_some_and(authentic)
-        {
-            let mac = refusal_mac(secret, &cluster, us.node, from, disk);
-            return Err(Refusal::of_generation((from, theirs), (us.node, ours), mac));
-        }
-        return Err(Refusal::other(format!(
-            "cluster {} is not {}",
-            hex(&cluster),
-            hex(&us.cluster)
-        )));
+
+    let claims = Claims::read(&mut reader).map_err(Refusal::other)?;
+    let Claims {
+        lane, from, to, disk, ..
+    } = claims;
+    if claims.cluster != us.cluster {
+        return Err(refuse_other_cluster(us, secret, &claims));
     }
     if to != us.node {
         return Err(Refusal::other(format!("this is node {}, not {to}", us.node)));
@@ -297,17 +337,52 @@ pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16
     if from == us.node {
         return Err(Refusal::other(format!("this is node {from} itself")));
     }
+
     let lane = Lane::from(lane).ok_or_else(|| Refusal::other(format!("unknown lane {lane}")))?;
-    let expected = mac(secret, &us.cluster, from, to, lane, disk);
-    if expected.verify_slice(&shown).is_err() {
+    if !claims.are_authentic(secret, lane) {
         return Err(Refusal::other(WRONG_SECRET));
     }
-    Ok((version, lane, from, disk))
+    Ok(ValidHello {
+        version,
+        lane,
+        from,
+        disk,
+    })
+}
+
+/// The refusal of a hello with another cluster id, which may belong to another generation of this cluster.
+fn refuse_other_cluster(us: &Identity, secret: &Secret, claims: &Claims) -> Refusal {
+    let their_generation = generation_of(&claims.cluster, &us.cluster);
+    let our_generation = generation_of(&us.cluster, &us.cluster);
+
+    // A refusal with a MAC can stop the node that it names, so only an authentic hello gets one.
+    if let Some(theirs) = their_generation
+        && let Some(ours) = our_generation
+        && Lane::from(claims.lane).is_some_and(|lane| claims.are_authentic(secret, lane))
+    {
+        let mac = refusal_mac(secret, &claims.cluster, us.node, claims.from, claims.disk);
+        return Refusal::of_generation((claims.from, theirs), (us.node, ours), mac);
+    }
+
+    Refusal::other(format!(
+        "cluster {} is not {}",
+        hex(&claims.cluster),
+        hex(&us.cluster)
+    ))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn of_node_1(lane: Lane, disk: u128) -> ValidHello {
+        ValidHello {
+            version: 4,
+            lane,
+            from: 1,
+            disk,
+        }
+    }
 
     #[test]
     fn a_hello_is_accepted_only_with_the_right_cluster_recipient_and_secret() {
@@ -322,7 +397,7 @@ mod tests {
         let refused = |hello: Bytes| check(&us, &secret, hello).expect_err("refused").reason;
         assert_eq!(
             check(&us, &secret, hello(&node(1, 7), 2, Lane::Snapshot)),
-            Ok((4, Lane::Snapshot, 1, 1 << 100))
+            Ok(of_node_1(Lane::Snapshot, 1 << 100))
         );
         assert!(refused(hello(&node(1, 8), 2, Lane::Call)).contains("is not 0707"));
         assert_eq!(
@@ -353,7 +428,7 @@ mod tests {
         // A peer that also supports the next version is accepted, and the current version is chosen.
         assert_eq!(
             check(&us, &secret, with(9, 5)),
-            Ok((4, Lane::Control, 1, 1 << 100))
+            Ok(of_node_1(Lane::Control, 1 << 100))
         );
     }
 
@@ -369,7 +444,10 @@ mod tests {
         let plain = hello(&node(1), &secret, 2, Lane::Call);
         assert!(TlsOffer::read(plain.clone()).is_none());
         let offer = |required| tls_hello(&plain, required, &[[3; 8]], b"client hello");
-        assert_eq!(check(&node(2), &secret, offer(false)), Ok((4, Lane::Call, 1, 9)));
+        assert_eq!(
+            check(&node(2), &secret, offer(false)),
+            Ok(of_node_1(Lane::Call, 9))
+        );
         let mut downgraded = offer(true).to_vec();
         downgraded[7] = 4;
         assert_eq!(

@@ -13,7 +13,9 @@ use bytes::{BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use hmac::Mac as _;
 
-use self::hello::{CallBack, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, check, mac, refusal_mac};
+use self::hello::{
+    CallBack, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, ValidHello, WELCOME, check, mac, refusal_mac,
+};
 use self::refusal::{Code, REFUSED, Refusal};
 use super::frame::{Frames, invalid};
 use super::{Context, within};
@@ -21,6 +23,14 @@ use crate::codec::{Malformed, Reader};
 use crate::group::generation_of;
 use crate::network::BoxStream;
 use crate::tls::{Distrust, PeerTls, Session};
+use crate::wal::Identity;
+
+/// A peer's connection that has passed the handshake.
+pub(super) struct Accepted {
+    pub(super) frames: Frames,
+    pub(super) lane: Lane,
+    pub(super) from: u64,
+}
 
 fn denied(why: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, why.into())
@@ -41,6 +51,7 @@ pub(super) async fn initiate(
     let connecting = async {
         let mut frames = connection.await?;
         let hello = hello::hello(&context.identity, &context.config.secret, target, lane);
+
         if let Some(tls) = &context.tls {
             let (connecting, client_hello) = tls.start_connecting()?;
             let offer = hello::tls_hello(&hello, tls.is_required(), &tls.hints(target), &client_hello);
@@ -49,17 +60,21 @@ pub(super) async fn initiate(
                 if tls.is_required() {
                     return Err(not_encrypted(context, target, &mut frames, &answer).await);
                 }
+
+                // The peer has taken the offer as a plain hello, so the handshake ends here.
                 check_welcome(context, target, lane, &mut frames, answer).await?;
                 send(&mut frames, [request]).await?;
                 return Ok(frames);
             };
+
             let session = tls
                 .connect(connecting, frames.into_parts(), target, &hints)
                 .await?;
-            let verdict;
-            (frames, verdict) = encrypted(context, target, session);
-            verdict.map_err(|refusal| denied(refusal.reason))?;
+            let encrypted = Encrypted::new(context, target, session);
+            frames = encrypted.frames;
+            encrypted.verdict.map_err(|refusal| denied(refusal.reason))?;
         }
+
         send(&mut frames, [hello, request]).await?;
         let answer = frames.next().await?;
         check_welcome(context, target, lane, &mut frames, answer).await?;
@@ -78,19 +93,28 @@ async fn send<const N: usize>(frames: &mut Frames, bodies: [Bytes; N]) -> io::Re
     frames.flush().await
 }
 
-/// The frames inside TLS, and the reason if the peer's key is refused.
-fn encrypted(context: &Context, peer: u64, session: Session) -> (Frames, Result<(), Refusal>) {
-    let Session { stream, key, verdict } = session;
-    let mut frames = Frames::new(stream, HELLO_BYTES);
-    frames.peer_key = Some(key);
-    let verdict = verdict.map_err(|why| Refusal {
-        code: match why {
-            Distrust::Removed => Code::Removed,
-            _ => Code::Other,
-        },
-        reason: why.describe(peer, &key, context.identity.node),
-    });
-    (frames, verdict)
+/// A connection on which TLS is established.
+struct Encrypted {
+    frames: Frames,
+    /// Whether the key that the peer has authenticated with is accepted for it.
+    verdict: Result<(), Refusal>,
+}
+
+impl Encrypted {
+    fn new(context: &Context, peer: u64, session: Session) -> Encrypted {
+        let Session { stream, key, verdict } = session;
+        let mut frames = Frames::new(stream, HELLO_BYTES);
+        frames.peer_key = Some(key);
+
+        let verdict = verdict.map_err(|why| Refusal {
+            code: match why {
+                Distrust::Removed => Code::Removed,
+                _ => Code::Other,
+            },
+            reason: why.describe(peer, &key, context.identity.node),
+        });
+        Encrypted { frames, verdict }
+    }
 }
 
 /// The error for a response in plain text where TLS is required. Anybody may have sent it, so it has no other effect.
@@ -106,6 +130,24 @@ async fn not_encrypted(context: &Context, target: u64, frames: &mut Frames, answ
     ))
 }
 
+/// The fields of a welcome after its first byte.
+struct Welcome {
+    version: u16,
+    /// The id of the sender's disk.
+    disk: u128,
+    mac: [u8; 32],
+}
+
+impl Welcome {
+    fn read(reader: &mut Reader) -> Result<Welcome, Malformed> {
+        Ok(Welcome {
+            version: reader.u16("version")?,
+            disk: reader.u128("disk")?,
+            mac: reader.bytes32("MAC")?,
+        })
+    }
+}
+
 /// Checks the response to a hello, and records what it says about either node.
 async fn check_welcome(
     context: &Context,
@@ -114,38 +156,27 @@ async fn check_welcome(
     frames: &mut Frames,
     answer: Bytes,
 ) -> io::Result<()> {
-    let (us, secret) = (&context.identity, &context.config.secret);
     let mut reader = Reader::new(answer);
     match reader.u8("welcome") {
-        Ok(0) => {
-            let mut fields = || {
-                Ok((
-                    reader.u16("version")?,
-                    reader.u128("disk")?,
-                    reader.bytes32("MAC")?,
-                ))
-            };
-            let (version, disk, shown) = fields().map_err(|e: Malformed| invalid(e.to_string()))?;
-            if !SUPPORTED.contains(&version) {
-                return Err(invalid(format!("the peer chose unsupported protocol {version}")));
-            }
-            let expected = mac(secret, &us.cluster, target, us.node, lane, disk);
-            if expected.verify_slice(&shown).is_err() {
-                return Err(denied(
-                    "authentication failed: the remote node doesn't have the peers' secret",
-                ));
-            }
+        Ok(WELCOME) => {
+            let welcome = Welcome::read(&mut reader).map_err(|malformed| invalid(malformed.to_string()))?;
+            authenticate(context, target, lane, &welcome)?;
+
+            // The peer has accepted this node, whether or not this node accepts the peer's disk.
             context.rejections.accepted(target);
-            context.pins.check(target, disk).await?;
+            context.pins.check(target, welcome.disk).await?;
             established(context, target, frames);
             Ok(())
         }
         Ok(REFUSED) => {
+            let us = &context.identity;
             let Refusal { code, reason } = Refusal::receive(frames, &reader.rest(), us.node).await;
+
+            // The code for a removal has no MAC, so it counts only inside TLS.
             if frames.peer_key.is_some() && code == Code::Removed {
                 context.rejections.removed(target);
             }
-            let mac = refusal_mac(secret, &us.cluster, target, us.node, us.disk);
+            let mac = refusal_mac(&context.config.secret, &us.cluster, target, us.node, us.disk);
             context.rejections.refused(target, code, &mac);
             Err(denied(format!("refused: {reason}")))
         }
@@ -153,6 +184,31 @@ async fn check_welcome(
     }
 }
 
+/// Checks that a welcome names a supported version, and proves that `target` knows the secret.
+fn authenticate(context: &Context, target: u64, lane: Lane, welcome: &Welcome) -> io::Result<()> {
+    let version = welcome.version;
+    if !SUPPORTED.contains(&version) {
+        return Err(invalid(format!("the peer chose unsupported protocol {version}")));
+    }
+
+    let us = &context.identity;
+    let expected = mac(
+        &context.config.secret,
+        &us.cluster,
+        target,
+        us.node,
+        lane,
+        welcome.disk,
+    );
+    if expected.verify_slice(&welcome.mac).is_err() {
+        return Err(denied(
+            "authentication failed: the remote node doesn't have the peers' secret",
+        ));
+    }
+    Ok(())
+}
+
+/// Lifts the small frame limit of the handshake, now that the peer is known, and notes whether it uses TLS.
 fn established(context: &Context, peer: u64, frames: &mut Frames) {
     frames.set_max_frame(context.max_frame());
     if let Some(tls) = &context.tls {
@@ -165,9 +221,8 @@ fn established(context: &Context, peer: u64, frames: &mut Frames) {
 ///
 /// # Errors
 /// The peer was refused, with the reason, or a network error occurred.
-pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<Option<(Frames, Lane, u64)>> {
+pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<Option<Accepted>> {
     let accepting = async {
-        let (us, secret) = (&context.identity, &context.config.secret);
         let mut frames = Frames::new(stream, HELLO_BYTES);
         let hello = frames.next().await?;
         if let Some(call_back) = CallBack::read(hello.clone()) {
@@ -175,41 +230,60 @@ pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<O
             return Ok(None);
         }
 
-        let mut checked = check(us, secret, hello.clone());
+        let mut checked = check(&context.identity, &context.config.secret, hello.clone());
         if let Some(tls) = &context.tls {
-            checked = match TlsOffer::read(hello) {
-                Some(offer) if offer.allows_plain && checked.is_err() => checked,
-                // Refuse only other clusters here. Another generation of this cluster is refused inside TLS, where the refusal is
-                // authenticated.
-                Some(offer) if generation_of(&offer.cluster, &us.cluster).is_none() => {
-                    Err(Refusal::other("the two nodes belong to different clusters"))
-                }
-                Some(offer) if offer.to != us.node => Err(Refusal::other(format!(
-                    "this is node {}, not {}",
-                    us.node, offer.to
-                ))),
-                Some(offer) => {
+            checked = match negotiate(&context.identity, tls, hello, checked) {
+                NextStep::Respond(checked) => checked,
+                NextStep::StartTls(offer) => {
                     let from = offer.from;
-                    let verdict;
-                    (frames, verdict) = accept_tls(context, tls, frames, offer).await?;
-                    let inner = check(us, secret, frames.next().await?);
-                    inner.and_then(|inner @ (_, _, claimed, _)| match claimed == from {
-                        true => verdict.map(|()| inner),
-                        false => Err(Refusal::other(format!("node {from} claims to be node {claimed}"))),
-                    })
+                    let encrypted = accept_tls(context, tls, frames, offer).await?;
+                    frames = encrypted.frames;
+
+                    let repeated = frames.next().await?;
+                    check_repeated_hello(context, repeated, from, encrypted.verdict)
                 }
-                None if tls.is_required() => checked.and_then(|(_, _, from, _)| {
-                    Err(Refusal::other(format!(
-                        "node {} requires TLS, which node {from} doesn't offer",
-                        us.node
-                    )))
-                }),
-                None => checked,
             };
         }
+
         respond(context, frames, checked).await.map(Some)
     };
     within(context.config.timing.connect, "the handshake", accepting).await
+}
+
+/// What a node with TLS does after a connection's first hello.
+enum NextStep {
+    /// It welcomes or refuses the peer in plain text.
+    Respond(Result<ValidHello, Refusal>),
+    StartTls(TlsOffer),
+}
+
+/// Decides whether to start TLS. `checked` is the result of checking the hello as one for plain text.
+fn negotiate(us: &Identity, tls: &PeerTls, hello: Bytes, checked: Result<ValidHello, Refusal>) -> NextStep {
+    let refuse = |reason: &str| NextStep::Respond(Err(Refusal::other(reason)));
+
+    let Some(offer) = TlsOffer::read(hello) else {
+        return match checked {
+            Ok(ValidHello { from, .. }) if tls.is_required() => refuse(&format!(
+                "node {} requires TLS, which node {from} doesn't offer",
+                us.node
+            )),
+            _ => NextStep::Respond(checked),
+        };
+    };
+
+    // An offer that requires TLS has no MAC, so its check has failed in any case.
+    if offer.allows_plain && checked.is_err() {
+        return NextStep::Respond(checked);
+    }
+
+    // Refuse only other clusters here. Another generation of this cluster is refused inside TLS, where the refusal is authenticated.
+    if generation_of(&offer.cluster, &us.cluster).is_none() {
+        return refuse("the two nodes belong to different clusters");
+    }
+    if offer.to != us.node {
+        return refuse(&format!("this is node {}, not {}", us.node, offer.to));
+    }
+    NextStep::StartTls(offer)
 }
 
 async fn accept_tls(
@@ -217,44 +291,83 @@ async fn accept_tls(
     tls: &PeerTls,
     mut frames: Frames,
     offer: TlsOffer,
-) -> io::Result<(Frames, Result<(), Refusal>)> {
+) -> io::Result<Encrypted> {
     send(&mut frames, [hello::tls_welcome(&tls.hints(offer.from))]).await?;
+
+    // TLS must read the ClientHello, which came inside the offer, before whatever has arrived since.
     let (stream, rest) = frames.into_parts();
     let mut unread = BytesMut::from(&offer.client_hello[..]);
     unread.put(rest);
+
     let session = Box::pin(tls.accept((stream, unread), offer.from, &offer.hints)).await?;
-    Ok(encrypted(context, offer.from, session))
+    Ok(Encrypted::new(context, offer.from, session))
+}
+
+/// Validates the hello inside TLS. It must come from the node `from`, since `key_verdict` is about that node's keys.
+fn check_repeated_hello(
+    context: &Context,
+    hello: Bytes,
+    from: u64,
+    key_verdict: Result<(), Refusal>,
+) -> Result<ValidHello, Refusal> {
+    let hello = check(&context.identity, &context.config.secret, hello)?;
+    if hello.from != from {
+        return Err(Refusal::other(format!(
+            "node {from} claims to be node {}",
+            hello.from
+        )));
+    }
+
+    key_verdict?;
+    Ok(hello)
 }
 
 /// Welcomes a peer whose hello has passed [`check`] and whose disk is the pinned one, and refuses any other.
 async fn respond(
     context: &Context,
     mut frames: Frames,
-    checked: Result<(u16, Lane, u64, u128), Refusal>,
-) -> io::Result<(Frames, Lane, u64)> {
-    let checked = match checked {
-        Ok((version, lane, from, disk)) => match context.pins.check(from, disk).await {
-            Ok(()) => Ok((version, lane, from)),
-            Err(error) => Err(Refusal::of_disk(&error)),
-        },
-        Err(why) => Err(why),
+    checked: Result<ValidHello, Refusal>,
+) -> io::Result<Accepted> {
+    let hello = match checked {
+        Ok(hello) => hello,
+        Err(refusal) => return refuse(&mut frames, refusal).await,
     };
-    match checked {
-        Ok((version, lane, from)) => {
-            let us = &context.identity;
-            let mut welcome = BytesMut::new();
-            welcome.put_u8(0);
-            welcome.put_u16(version);
-            welcome.put_u128(us.disk);
-            let mac = mac(&context.config.secret, &us.cluster, us.node, from, lane, us.disk);
-            welcome.put_slice(&mac.finalize().into_bytes());
-            send(&mut frames, [welcome.freeze()]).await?;
-            established(context, from, &mut frames);
-            Ok((frames, lane, from))
-        }
-        Err(refusal) => {
-            refusal.send(&mut frames).await?;
-            Err(denied(refusal.reason))
-        }
+
+    // Checking a disk pins it if the peer is new, so this comes only after the peer has authenticated itself.
+    if let Err(error) = context.pins.check(hello.from, hello.disk).await {
+        return refuse(&mut frames, Refusal::of_disk(&error)).await;
     }
+
+    send(&mut frames, [encode_welcome(context, &hello)]).await?;
+    established(context, hello.from, &mut frames);
+    Ok(Accepted {
+        frames,
+        lane: hello.lane,
+        from: hello.from,
+    })
+}
+
+/// Sends a refusal, and returns it as the error.
+async fn refuse(frames: &mut Frames, refusal: Refusal) -> io::Result<Accepted> {
+    refusal.send(frames).await?;
+    Err(denied(refusal.reason))
+}
+
+fn encode_welcome(context: &Context, hello: &ValidHello) -> Bytes {
+    let us = &context.identity;
+    let mac = mac(
+        &context.config.secret,
+        &us.cluster,
+        us.node,
+        hello.from,
+        hello.lane,
+        us.disk,
+    );
+
+    let mut welcome = BytesMut::new();
+    welcome.put_u8(WELCOME);
+    welcome.put_u16(hello.version);
+    welcome.put_u128(us.disk);
+    welcome.put_slice(&mac.finalize().into_bytes());
+    welcome.freeze()
 }

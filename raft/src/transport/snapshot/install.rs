@@ -39,6 +39,13 @@ pub(crate) struct Installer {
     pub(crate) refused: Mutex<BTreeSet<u64>>,
 }
 
+/// What is done with a received snapshot that wasn't refused.
+enum Decision {
+    Install,
+    /// This node already has the entries that it covers.
+    NotNeeded,
+}
+
 impl Installer {
     /// Receives the leader's snapshot. Responds with this node's vote once it has the entries that the snapshot covers.
     pub(in crate::transport) async fn receive(&self, mut frames: Frames, sender: u64) -> io::Result<()> {
@@ -50,7 +57,8 @@ impl Installer {
             )
             .await;
         }
-        let mut result = self.take(&mut frames, sender, &begin).await;
+
+        let mut result = self.process_transfer(&mut frames, sender, &begin).await;
         if matches!(result, Err(VerifyError::Invalid(_))) && self.refused.lock().insert(sender) {
             // Fetch a snapshot from another member before responding: while the leader waits, it keeps the log after its snapshot.
             self.fetch_from_others(sender, &begin).await;
@@ -68,6 +76,7 @@ impl Installer {
         let request = within(deadline, "waiting for a snapshot request", frames.next()).await?;
         let (vote, committed): (Vote, Option<LogId>) =
             postcard::from_bytes(&request).map_err(io::Error::other)?;
+
         let newer = self
             .applier
             .newest()
@@ -75,46 +84,64 @@ impl Installer {
         let Some((meta, file)) = newer else {
             return refuse(frames, io::Error::other("no newer snapshot is available")).await;
         };
+
         answer(&mut frames, Bytes::new()).await?;
         send_on(&self.context, frames, vote, meta, file).await.map(drop)
     }
 
     /// The last entry that this node has and knows to be committed.
     fn committed(&self) -> Option<LogId> {
-        self.log.vote_and_committed().1.max(self.applier.covered())
+        let (_, committed) = self.log.vote_and_committed();
+        committed.max(self.applier.covered())
     }
 
     /// Receives, verifies and installs a snapshot. Reports the sender of an invalid one, and keeps none of its files.
-    async fn take(&self, frames: &mut Frames, sender: u64, begin: &Begin) -> Result<Vote, VerifyError> {
-        let result = Box::pin(self.try_take(frames, sender, begin)).await;
+    async fn process_transfer(
+        &self,
+        frames: &mut Frames,
+        sender: u64,
+        begin: &Begin,
+    ) -> Result<Vote, VerifyError> {
+        let result = Box::pin(self.receive_and_install(frames, sender, begin)).await;
         if let Err(VerifyError::Invalid(reason)) = &result {
             self.context.refused(sender, reason);
         }
+
+        // After a failure that says nothing against the snapshot, its staged files stay, so that a retry can resume.
         if !matches!(result, Err(VerifyError::Unavailable(_))) {
             self.store.attachments.discard_staged().await?;
         }
         result
     }
 
-    async fn try_take(&self, frames: &mut Frames, sender: u64, begin: &Begin) -> Result<Vote, VerifyError> {
+    async fn receive_and_install(
+        &self,
+        frames: &mut Frames,
+        sender: u64,
+        begin: &Begin,
+    ) -> Result<Vote, VerifyError> {
         let (mut draft, held) = match receive_content(&self.context, frames, &self.store, begin).await {
             Err(error) if attachment::is_forged(&error) => {
                 return Err(VerifyError::Invalid(error.to_string()));
             }
             received => received?,
         };
-        let (path, finished) = (draft.path.clone(), Arc::clone(&draft.finished));
-        let _alone = self.installing.lock().await;
-        let verified = self.verify(sender, begin.vote, &mut draft).await;
-        if !matches!(verified, Ok(true)) {
+        let path = draft.path.clone();
+        let finished = Arc::clone(&draft.finished);
+
+        let _installing = self.installing.lock().await;
+        let decision = self.verify(sender, begin.vote, &mut draft).await;
+        if !matches!(decision, Ok(Decision::Install)) {
             self.store.discard(&path).await;
-            verified?;
+            decision?;
             return self.acknowledge(begin.vote).await;
         }
+
         tracing::info!(from = sender, last = ?draft.meta.last_log_id.map(|last| last.index()), "received a snapshot");
         self.store.attachments.accept_staged(&draft.attachments).await?;
         let data = SnapshotData::Received(Box::new(draft), held);
         let vote = self.install(begin.vote, begin.meta.clone(), data).await?;
+
         // openraft ignores the snapshot if this node has a newer state or another leader by now.
         if !finished.load(Ordering::Relaxed) {
             self.store.discard(&path).await;
@@ -122,18 +149,20 @@ impl Installer {
         Ok(vote)
     }
 
-    /// Returns `true` for a valid snapshot, and `false` for one that this node doesn't need.
-    async fn verify(&self, sender: u64, vote: Vote, draft: &mut Draft) -> Result<bool, VerifyError> {
+    /// Checks that this node needs the snapshot, and that the application's verifier accepts it.
+    async fn verify(&self, sender: u64, vote: Vote, draft: &mut Draft) -> Result<Decision, VerifyError> {
         let is_needed = |position: &Position| Some(position.last) > self.committed();
         let Some(position) = Position::of(&draft.meta).filter(is_needed) else {
-            return Ok(false);
+            return Ok(Decision::NotNeeded);
         };
+
         // Refuse a snapshot whose last entry is from a later leader than the sender's; openraft would panic on it.
         if position.last.leader_id > vote.leader_id {
             return Err(io::Error::other("the snapshot has entries of a later leader").into());
         }
+
         let Some(verifier) = &self.context.verifier else {
-            return Ok(true);
+            return Ok(Decision::Install);
         };
         let offer = Offer {
             sender,
@@ -147,13 +176,15 @@ impl Installer {
         };
         let verdict = verifier.verify(&offer).await;
         draft.verified = verdict.is_ok().then_some(offer.body);
+
         // If this node has caught up meanwhile, ignore the verdict, which may be based on keys newer than the snapshot.
-        match is_needed(&position) {
-            true => verdict.map(|()| true),
-            false => Ok(false),
+        if !is_needed(&position) {
+            return Ok(Decision::NotNeeded);
         }
+        verdict.map(|()| Decision::Install)
     }
 
+    /// Hands a snapshot to openraft, and returns this node's vote afterwards.
     async fn install(
         &self,
         vote: Vote,
@@ -179,6 +210,7 @@ impl Installer {
         let mut peers: BTreeMap<u64, String> = members.map(|(id, addr)| (*id, addr.0.clone())).collect();
         peers.extend(self.context.addresses.configured());
         peers.retain(|peer, _| ![sender, self.context.identity.node].contains(peer));
+
         for (peer, addr) in peers {
             if self.committed() >= refused.meta.last_log_id {
                 return;
@@ -189,6 +221,7 @@ impl Installer {
         }
     }
 
+    /// Asks one member for a snapshot that is newer than this node's state, and installs it.
     async fn fetch(&self, peer: u64, addr: &str, vote: Vote) -> io::Result<()> {
         let mut frames = dial(&self.context, peer, addr, Lane::Fetch).await?;
         let request = codec::encode_postcard(&(vote, self.committed()));
@@ -198,11 +231,13 @@ impl Installer {
             [request, Bytes::new()],
         )
         .await?;
+
+        // The snapshot is installed under the leader's vote, whatever vote this peer sends.
         let begin = Begin {
             vote,
             ..receive_begin(&self.context, &mut frames).await?
         };
-        let result = self.take(&mut frames, peer, &begin).await;
+        let result = self.process_transfer(&mut frames, peer, &begin).await;
         respond(frames, result).await
     }
 }

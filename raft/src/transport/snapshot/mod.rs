@@ -29,7 +29,7 @@ use crate::types::{SnapshotMeta, Vote};
 const INSTALLED_BYTES_PER_MS: u64 = 2 << 10;
 
 /// The maximum number of attachments listed per frame. It is small in tests, so that several frames are needed.
-const LISTED: usize = if cfg!(test) { 2 } else { 512 };
+const MAX_LISTED: usize = if cfg!(test) { 2 } else { 512 };
 
 /// Sends a snapshot with its attachments, and returns the receiver's vote after it has installed it (or refused it for a higher one).
 ///
@@ -49,9 +49,13 @@ pub(super) async fn send(
 
 /// The changed snapshot that a simulated dishonest node sends instead of `file`.
 async fn forge(context: &Context, meta: &SnapshotMeta, file: &SnapshotFile) -> io::Result<Option<Outgoing>> {
-    let (Some(forger), Some(position)) = (&context.forger, Position::of(meta)) else {
+    let Some(forger) = &context.forger else {
         return Ok(None);
     };
+    let Some(position) = Position::of(meta) else {
+        return Ok(None);
+    };
+
     let mut outgoing = Outgoing {
         position: position.digest(),
         body: file
@@ -65,6 +69,7 @@ async fn forge(context: &Context, meta: &SnapshotMeta, file: &SnapshotFile) -> i
     Ok(Some(outgoing))
 }
 
+/// Like [`send`], on a connection that is already open.
 async fn send_on(
     context: &Context,
     mut frames: Frames,
@@ -81,44 +86,97 @@ async fn send_on(
     {
         return Err(io::Error::other("the newest snapshot is not certified"));
     }
+
     let mut forged = forge(context, &meta, &file).await?;
     if let Some(forged) = &forged {
-        (file.body_bytes, file.body_crc) = (forged.body.len() as u64, crc32c(&forged.body));
+        file.body_bytes = forged.body.len() as u64;
+        file.body_crc = crc32c(&forged.body);
         file.attachments = forged.attachments.clone().into();
     }
 
+    ask(
+        &mut frames,
+        deadline,
+        [encode_begin(&vote, &meta, &file), Bytes::new()],
+    )
+    .await?;
+    send_attachments(context, &mut frames, &file, forged.as_mut()).await?;
+    send_body(context, &mut frames, &file, forged.as_mut()).await?;
+
+    // The receiver verifies the body and the files and restores the state before it responds.
+    let bytes = file.body_bytes + file.attachments.iter().map(|one| one.bytes).sum::<u64>();
+    let install_deadline = deadline + Duration::from_millis(bytes / INSTALLED_BYTES_PER_MS);
+    let answer = ask(
+        &mut frames,
+        install_deadline,
+        [Bytes::from_static(&[END]), Bytes::new()],
+    )
+    .await?;
+    Reader::new(answer).vote().map_err(io::Error::other)
+}
+
+fn encode_begin(vote: &Vote, meta: &SnapshotMeta, file: &SnapshotFile) -> Bytes {
     let mut begin = BytesMut::new();
     begin.put_u8(BEGIN);
-    codec::put_vote(&mut begin, &vote);
+    codec::put_vote(&mut begin, vote);
     begin.put_u64(file.body_bytes);
     begin.put_u32(file.body_crc);
-    begin.put_slice(&codec::encode_postcard(&meta));
-    ask(&mut frames, deadline, [begin.freeze(), Bytes::new()]).await?;
+    begin.put_slice(&codec::encode_postcard(meta));
+    begin.freeze()
+}
 
-    for listed in file.attachments.chunks(LISTED) {
+/// Lists the snapshot's attachments, and sends those that the receiver lacks.
+async fn send_attachments(
+    context: &Context,
+    frames: &mut Frames,
+    file: &SnapshotFile,
+    mut forged: Option<&mut Outgoing>,
+) -> io::Result<()> {
+    let deadline = context.config.timing.snapshot_chunk;
+    for listed in file.attachments.chunks(MAX_LISTED) {
         let list = codec::encode_postcard(&listed);
-        let lacking = ask(&mut frames, deadline, [Bytes::from_static(&[LIST]), list]).await?;
+        let lacking = ask(frames, deadline, [Bytes::from_static(&[LIST]), list]).await?;
         let lacking: Vec<u32> = postcard::from_bytes(&lacking).map_err(io::Error::other)?;
-        for place in lacking {
-            let wanted = usize::try_from(place).ok().and_then(|place| listed.get(place));
+
+        for index in lacking {
+            let wanted = usize::try_from(index).ok().and_then(|index| listed.get(index));
             let wanted = wanted
                 .ok_or_else(|| io::Error::other("the peer requested an attachment that was not listed"))?;
-            if let Some(content) = forged.as_mut().and_then(|forged| forged.contents.remove(wanted)) {
-                attachment::send(context, &mut frames, place, Source::Memory(content)).await?;
-                continue;
-            }
-            let sending = match context.attachments.send(wanted, Requester::Snapshot).await {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    context.attachments.not_found(wanted, &file.path).await?;
-                    return Err(error);
-                }
-                sending => sending?,
+
+            let source = match forged.as_mut().and_then(|forged| forged.contents.remove(wanted)) {
+                Some(content) => Source::Memory(content),
+                None => open_attachment(context, wanted, file).await?,
             };
-            attachment::send(context, &mut frames, place, Source::Disk(Box::new(sending))).await?;
+            attachment::send(context, frames, index, source).await?;
         }
     }
+    Ok(())
+}
 
-    let (mut offset, mut crc) = (0, 0);
+/// Opens an attachment of the snapshot `file` for sending, and reports it if it is missing.
+async fn open_attachment(context: &Context, wanted: &Attachment, file: &SnapshotFile) -> io::Result<Source> {
+    match context.attachments.send(wanted, Requester::Snapshot).await {
+        Ok(sending) => Ok(Source::Disk(Box::new(sending))),
+        Err(error) => {
+            if error.kind() == io::ErrorKind::NotFound {
+                context.attachments.not_found(wanted, &file.path).await?;
+            }
+            Err(error)
+        }
+    }
+}
+
+/// Sends the state machine's data in chunks, and checks it against its checksum on the way.
+async fn send_body(
+    context: &Context,
+    frames: &mut Frames,
+    file: &SnapshotFile,
+    mut forged: Option<&mut Outgoing>,
+) -> io::Result<()> {
+    let deadline = context.config.timing.snapshot_chunk;
+    let mut offset = 0;
+    let mut crc = 0;
+
     while offset < file.body_bytes {
         let len = context.config.snapshots.chunk_bytes.max(1);
         let chunk = match &mut forged {
@@ -131,6 +189,7 @@ async fn send_on(
                 format!("{} is too short", file.path),
             ));
         }
+
         offset += chunk.len() as u64;
         crc = crc32c_append(crc, &chunk);
         if offset >= file.body_bytes && crc != file.body_crc {
@@ -142,22 +201,18 @@ async fn send_on(
             context.faults.disk(&corrupt);
             return Err(corrupt);
         }
-        ask(&mut frames, deadline, [Bytes::from_static(&[CHUNK]), chunk]).await?;
-    }
 
-    // The receiver verifies the body and the files and restores the state before it responds.
-    let bytes = file.body_bytes + file.attachments.iter().map(|one| one.bytes).sum::<u64>();
-    let installed = deadline + Duration::from_millis(bytes / INSTALLED_BYTES_PER_MS);
-    let answer = ask(&mut frames, installed, [Bytes::from_static(&[END]), Bytes::new()]).await?;
-    Reader::new(answer).vote().map_err(io::Error::other)
+        ask(frames, deadline, [Bytes::from_static(&[CHUNK]), chunk]).await?;
+    }
+    Ok(())
 }
 
 /// The first frame of a transfer.
 struct Begin {
     vote: Vote,
     meta: SnapshotMeta,
-    /// The body's length and CRC32C.
-    body: (u64, u32),
+    body_bytes: u64,
+    body_crc: u32,
 }
 
 /// The receiver's timeout for one frame. The sender reads a chunk between two frames.
@@ -183,45 +238,69 @@ async fn receive_content(
     begin: &Begin,
 ) -> io::Result<(Draft, Vec<AttachmentGuard>)> {
     let deadline = frame_deadline(context);
-    let (attachments, held, first) = receive_attachments(frames, &store.attachments, deadline).await?;
-    let draft = store
-        .begin(begin.meta.clone(), attachments.into(), Some(begin.body))
-        .await;
+    let ReceivedAttachments {
+        all,
+        held,
+        next_frame,
+    } = receive_attachments(frames, &store.attachments, deadline).await?;
+
+    let announced = (begin.body_bytes, begin.body_crc);
+    let draft = store.begin(begin.meta.clone(), all.into(), Some(announced)).await;
     let mut draft = draft.inspect_err(|error| context.faults.disk(error))?;
-    if let Err(error) = receive_chunks(context, frames, &mut draft, first, deadline).await {
+
+    if let Err(error) = receive_chunks(context, frames, &mut draft, next_frame, deadline).await {
         store.discard(&draft.path).await;
         return Err(error);
     }
     Ok((draft, held))
 }
 
-/// Responds to the begin frame and receives the snapshot's missing attachments. Returns all its attachments, protected from being
-/// swept, and the next frame.
+/// The result of the first part of a transfer.
+struct ReceivedAttachments {
+    /// All of the snapshot's attachments, including those that this node already had.
+    all: Vec<Attachment>,
+    /// Keeps their files from being removed while no snapshot refers to them.
+    held: Vec<AttachmentGuard>,
+    /// The first frame after the attachments, which has no response yet.
+    next_frame: Bytes,
+}
+
+/// Responds to the begin frame and receives the snapshot's missing attachments.
 async fn receive_attachments(
     frames: &mut Frames,
     attachments: &Attachments,
     deadline: Duration,
-) -> io::Result<(Vec<Attachment>, Vec<AttachmentGuard>, Bytes)> {
-    let (mut all, mut held) = (Vec::new(), Vec::new());
-    let mut content = Bytes::new();
+) -> io::Result<ReceivedAttachments> {
+    let mut all = Vec::new();
+    let mut held = Vec::new();
+
+    // The content of the response that the sender is waiting for. It is empty, except after a list.
+    let mut response = Bytes::new();
     loop {
-        answer(frames, content).await?;
+        answer(frames, response).await?;
         let frame = within(deadline, "waiting for a list of attachments", frames.next()).await?;
         if frame.first() != Some(&LIST) {
-            return Ok((all, held, frame));
+            return Ok(ReceivedAttachments {
+                all,
+                held,
+                next_frame: frame,
+            });
         }
+
         let listed: Vec<Attachment> = postcard::from_bytes(&frame[1..]).map_err(io::Error::other)?;
         let mut lacking = Vec::new();
-        for (place, one) in (0u32..).zip(&listed) {
+        for (index, one) in (0u32..).zip(&listed) {
             match attachments.keep(one).await? {
                 Some(hold) => held.push(hold),
-                None => lacking.push(place),
+                None => lacking.push(index),
             }
         }
-        content = codec::encode_postcard(&lacking);
-        for place in lacking {
-            answer(frames, std::mem::take(&mut content)).await?;
-            let draft = attachment::receive(frames, attachments, &listed, place, deadline).await?;
+
+        // The first response below answers the list. Each later one answers the end of the previous file, once that is staged.
+        response = codec::encode_postcard(&lacking);
+        for index in lacking {
+            answer(frames, std::mem::take(&mut response)).await?;
+            let draft = attachment::receive(frames, attachments, &listed, index, deadline).await?;
             held.push(draft.stage().await?);
         }
         all.extend(listed);
@@ -251,6 +330,7 @@ async fn receive_chunks(
                 ));
             }
         }
+
         answer(frames, Bytes::new()).await?;
         frame = within(deadline, "transferring a snapshot chunk", frames.next()).await?;
     }
@@ -261,8 +341,15 @@ fn read_begin(frame: Bytes) -> Result<Begin, codec::Malformed> {
     if reader.u8("begin")? != BEGIN {
         return Err(codec::Malformed("start of a snapshot"));
     }
+
     let vote = reader.vote()?;
-    let body = (reader.u64("body length")?, reader.u32("body crc")?);
+    let body_bytes = reader.u64("body length")?;
+    let body_crc = reader.u32("body crc")?;
     let meta = postcard::from_bytes(&reader.rest()).map_err(|_| codec::Malformed("snapshot meta"))?;
-    Ok(Begin { vote, meta, body })
+    Ok(Begin {
+        vote,
+        meta,
+        body_bytes,
+        body_crc,
+    })
 }
