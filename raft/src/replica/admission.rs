@@ -15,7 +15,8 @@ use crate::manifest;
 use crate::transport::{self, Rejection, Stage};
 use crate::types::TypeConfig;
 
-/// Awaits the end of the quarantine, and then clears the mark of an `incomplete` disk.
+/// Awaits the end of the quarantine, and then allows elections. `incomplete` is the disk if it is marked as having lost a file,
+/// and that mark is then cleared.
 pub(super) async fn rejoin(
     quarantine: impl Future<Output = io::Result<()>>,
     raft: &Raft<TypeConfig, Applier>,
@@ -24,7 +25,9 @@ pub(super) async fn rejoin(
 ) -> io::Result<()> {
     quarantine.await?;
     raft.runtime_config().elect(true);
+
     let Some(disk) = incomplete else { return Ok(()) };
+
     // Applied entries may not be synced yet, so flush the log before marking the disk as complete.
     log.flush().await?;
     manifest::mark_complete(disk).await
@@ -69,6 +72,7 @@ impl Replica {
 
     /// Describes the file that was missing or too short at the start, until the node has caught up and votes again.
     pub fn data_loss(&self) -> Option<&str> {
-        self.0.context.loss.as_deref().filter(|_| self.is_quarantined())
+        let loss = self.0.context.loss.as_deref()?;
+        self.is_quarantined().then_some(loss)
     }
 }

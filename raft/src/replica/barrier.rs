@@ -37,11 +37,14 @@ impl Barrier {
                 while let Ok(waiter) = queue.try_recv() {
                     waiters.push(waiter);
                 }
+
                 // A ReadIndex round acts as a heartbeat, so none is sent while heartbeats are suspended.
-                let result = match check_quorum.is_silent() {
-                    true => Err(ReadError::NoQuorum),
-                    false => round(&raft, deadline).await,
+                let result = if check_quorum.is_silent() {
+                    Err(ReadError::NoQuorum)
+                } else {
+                    round(&raft, deadline).await
                 };
+
                 for waiter in waiters {
                     // Sending fails only if the reader has stopped waiting.
                     let _ = waiter.send(result.clone());
@@ -51,6 +54,7 @@ impl Barrier {
         Barrier(tx)
     }
 
+    /// Waits for the result of a round that starts after this call.
     pub(super) async fn pass(&self) -> Result<u64, ReadError> {
         let (tx, rx) = oneshot::channel();
         self.0.send(tx).await.map_err(|_| ReadError::Stopped)?;
@@ -58,6 +62,7 @@ impl Barrier {
     }
 }
 
+/// Has a majority confirm that this node leads, and returns the index that a read must wait for.
 async fn round(raft: &Raft<TypeConfig, Applier>, deadline: Duration) -> Result<u64, ReadError> {
     match timeout(deadline, raft.get_read_linearizer(ReadPolicy::ReadIndex)).await {
         Err(_) => Err(ReadError::NoQuorum),

@@ -16,8 +16,9 @@ use crate::error::ChangeError;
 use crate::status::{Role, Status};
 use crate::transport::{Cause, Query, is_quorum};
 
-/// The maximum time that a shutdown looks for a successor, and then waits for it. The other nodes may be shutting down too.
+/// The maximum time that a shutdown looks for a successor. The other nodes may be shutting down too.
 const SHUTDOWN_SEARCH: Duration = Duration::from_secs(2);
+/// The maximum time that it then waits for the successor to take over.
 const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
 
 /// A leader that can't replicate delays its own campaigns for this many append timeouts. That is enough for an election among slow
@@ -49,6 +50,7 @@ impl Replica {
             if to == Some(status.id) {
                 return Ok(status.id);
             }
+
             let successor = self.find_successor(&status, to, Reach::Outbound).await;
             let successor = successor.map_err(ChangeError::Refused)?;
             match to {
@@ -82,6 +84,7 @@ impl Replica {
             let failing = self.failing_voters(&status);
             let successor = self.find_successor(&status, None, Reach::WithoutLeader).await;
             let successor = successor.map_err(ChangeError::Refused)?;
+
             if self.is_outage_over(&failing).await {
                 return Err(ChangeError::Refused(
                     "the leader can connect to more voters again".into(),
@@ -102,6 +105,7 @@ impl Replica {
             let status = self.leader_status()?;
             let has_links = self.find_successor(&status, Some(to), Reach::WithoutLeader).await;
             has_links.map_err(ChangeError::Refused)?;
+
             let has_log = self.check_log(&status, to).await;
             has_log.map_err(|why| ChangeError::Refused(format!("node {to} {why}")))?;
 
@@ -117,17 +121,24 @@ impl Replica {
     /// Tries to transfer leadership. If that fails, the others elect a leader once this node is gone.
     pub(super) async fn hand_over_before_shutdown(&self) {
         let Ok(status) = self.leader_status() else { return };
+
         let found = timeout(
             SHUTDOWN_SEARCH,
             self.find_successor(&status, None, Reach::Outbound),
         )
         .await;
-        // If the search times out, try the most up-to-date voter anyway, rather than leave the others to an election timeout.
-        if let Some(successor) = found.map_or_else(|_| self.status().likely_successor(), Result::ok) {
+        let successor = match found {
+            Ok(checked) => checked.ok(),
+            // Try the most up-to-date voter anyway, rather than leave the others to an election timeout.
+            Err(_timed_out) => self.status().likely_successor(),
+        };
+
+        if let Some(successor) = successor {
             let _ = timeout(SHUTDOWN_HANDOVER, self.hand_over(successor)).await;
         }
     }
 
+    /// The status, or `NotLeader` if this node doesn't lead.
     pub(super) fn leader_status(&self) -> Result<Status, ChangeError> {
         let status = self.status();
         match status.role {
@@ -148,25 +159,9 @@ impl Replica {
                 None => "there is no other voter".into(),
             });
         }
-        let check = |node| async move {
-            if reach == Reach::WithoutLeader {
-                let replace = |voter: &u64| if *voter == status.id { NOBODY } else { *voter };
-                let others = status.voters.iter().map(|set| set.iter().map(replace).collect());
-                return (node, self.check_links(&Vec::from_iter(others), node).await);
-            }
-            let two_way = async {
-                match reach {
-                    Reach::Outbound | Reach::WithoutLeader => Ok(()),
-                    Reach::TwoWay => self.check_two_way_links(status, node).await,
-                }
-            };
-            let checks = try_join3(
-                self.check_links(&status.voters, node),
-                two_way,
-                self.check_log(status, node),
-            );
-            (node, checks.await.map(drop))
-        };
+
+        // Check all candidates at once, so that an unreachable one doesn't delay the others.
+        let check = |node| async move { (node, self.check_successor(status, node, reach).await) };
         let mut checks: FuturesUnordered<_> = candidates.into_iter().map(check).collect();
         let mut reasons = Vec::new();
         while let Some((node, checked)) = checks.next().await {
@@ -175,10 +170,32 @@ impl Replica {
                 Err(why) => reasons.push(format!("node {node} {why}")),
             }
         }
+
         reasons.sort();
         Err(reasons.join("; "))
     }
 
+    /// Checks that `node` can take over. Here and in the checks below, the error continues a sentence that begins with the node's name.
+    async fn check_successor(&self, status: &Status, node: u64, reach: Reach) -> Result<(), String> {
+        if reach == Reach::WithoutLeader {
+            return self.check_links(&voters_without_leader(status), node).await;
+        }
+
+        let two_way = async {
+            match reach {
+                Reach::Outbound | Reach::WithoutLeader => Ok(()),
+                Reach::TwoWay => self.check_two_way_links(status, node).await,
+            }
+        };
+        let checks = try_join3(
+            self.check_links(&status.voters, node),
+            two_way,
+            self.check_log(status, node),
+        );
+        checks.await.map(drop)
+    }
+
+    /// Checks that `node` is able to lead, and can get the votes of a majority of each set of `voters`.
     async fn check_links(&self, voters: &[BTreeSet<u64>], node: u64) -> Result<(), String> {
         match self.survey().ask(node, Query::Majority(voters.to_vec())).await {
             Err(error) => Err(format!("can't be reached ({error})")),
@@ -199,6 +216,7 @@ impl Replica {
         }
     }
 
+    /// Checks that `node` has two-way links with a majority, and that this node still lacks them.
     async fn check_two_way_links(&self, status: &Status, node: u64) -> Result<(), String> {
         let survey = self.survey();
         let mut answer = survey
@@ -212,6 +230,7 @@ impl Replica {
             Ok(Some(report)) if is_quorum(&status.voters, &report.reached) => report.reached,
             _ => return Err("reports no two-way links with a majority".into()),
         };
+
         // It has dialled this node, whose fault may have ended during the search.
         if reached.contains(&status.id) {
             let query = Query::TwoWayMajority(status.voters.clone());
@@ -222,20 +241,24 @@ impl Replica {
         Ok(())
     }
 
+    /// Checks that `node` has all committed entries, or gets them within the timeout of an append.
     async fn check_log(&self, status: &Status, node: u64) -> Result<(), String> {
         let needed = status.committed.max(status.applied);
         let has_synced = |now: &Status| now.matched.get(&node).is_some_and(|matched| *matched >= needed);
+
         let mut watch = self.watch_status();
         let catching_up = timeout(self.timing().append, watch.wait_for(has_synced));
-        match has_synced(status) || matches!(catching_up.await, Ok(Ok(_))) {
-            true => Ok(()),
-            false => Err("lacks committed entries: it is still catching up, or its disk is slow".into()),
+        if has_synced(status) || matches!(catching_up.await, Ok(Ok(_))) {
+            return Ok(());
         }
+        Err("lacks committed entries: it is still catching up, or its disk is slow".into())
     }
 
     /// Hands over, and stays out of the election for `hold`. It would otherwise win again whenever the others' disks are slower.
     async fn resign(&self, to: u64, hold: Duration) -> Result<u64, ChangeError> {
+        // The search for a successor took time. A node that has been deposed meanwhile must remain free to campaign.
         self.leader_status()?;
+
         self.0.context.pacing.hold(hold);
         self.hand_over(to).await
     }
@@ -243,6 +266,7 @@ impl Replica {
     /// Transfers leadership without checking the successor.
     pub(crate) async fn hand_over(&self, to: u64) -> Result<u64, ChangeError> {
         let Status { id: me, term, .. } = self.leader_status()?;
+
         self.0.context.vacancy.note(Cause::HandedOver);
         let transfer = self
             .0
@@ -250,6 +274,7 @@ impl Replica {
             .scope(self.0.raft.trigger().transfer_leader(to))
             .await;
         transfer.map_err(|_| ChangeError::Stopped)?;
+
         let deadline = 3 * self.timing().election_max;
         let mut watch = self.watch_status();
         let done =
@@ -262,4 +287,14 @@ impl Replica {
             ))),
         }
     }
+}
+
+/// The sets of voters with [`NOBODY`] in the leader's place. Removing the leader instead would make a majority smaller.
+fn voters_without_leader(status: &Status) -> Vec<BTreeSet<u64>> {
+    let replace = |voter: &u64| if *voter == status.id { NOBODY } else { *voter };
+    status
+        .voters
+        .iter()
+        .map(|set| set.iter().map(replace).collect())
+        .collect()
 }

@@ -17,7 +17,9 @@ use crate::types::TypeConfig;
 /// Admits proposals one at a time, in FIFO order (tokio's mutex is fair).
 pub(super) struct LeaseGate {
     raft: Raft<TypeConfig, Applier>,
+    /// Held by the proposal at the head of the queue.
     turn: Mutex<()>,
+    /// How long a majority's response keeps the lease valid.
     lease: Duration,
     /// Proposals stop waiting after this long without a response from a majority.
     patience: Duration,
@@ -46,28 +48,31 @@ impl LeaseGate {
     /// the deadline.
     pub(super) async fn pass(&self, deadline: Instant) -> Option<MutexGuard<'_, ()>> {
         let turn = timeout_at(deadline, self.turn.lock()).await.ok()?;
+
         let mut metrics = self.raft.metrics();
         let since = Instant::now();
         loop {
-            let lease = self.look(&metrics.borrow_and_update(), since);
-            match lease {
-                Lease::Open => return Some(turn),
+            let lease = self.lease_state(&metrics.borrow_and_update(), since);
+            let Lease::Closed(until) = lease else {
+                return Some(turn);
+            };
+
+            match timeout_at(until.min(deadline), metrics.changed()).await {
+                Ok(Ok(())) => {}
                 // If openraft has stopped, let the proposal through, so that it gets openraft's own error.
-                Lease::Closed(until) => match timeout_at(until.min(deadline), metrics.changed()).await {
-                    Ok(Ok(())) => {}
-                    Ok(Err(_)) => return Some(turn),
-                    Err(_) => return None,
-                },
+                Ok(Err(_)) => return Some(turn),
+                Err(_) => return None,
             }
         }
     }
 
     /// `since` is the time of the first check, for a new leader that has no responses yet.
-    fn look(&self, metrics: &RaftMetrics<TypeConfig>, since: Instant) -> Lease {
+    fn lease_state(&self, metrics: &RaftMetrics<TypeConfig>, since: Instant) -> Lease {
         let votes_alone = metrics.membership_config.voter_ids().count() < 2;
         if metrics.state != ServerState::Leader || votes_alone {
             return Lease::Open;
         }
+
         let acked = metrics.last_quorum_acked.map(|at| at.into_inner().elapsed());
         match acked {
             Some(ago) if ago < self.lease => Lease::Open,

@@ -51,10 +51,15 @@ impl Replica {
                 .filter_map(|report| report.leader)
                 .chain(heard)
                 .max()?;
+
             // If the supposed leader reports that it doesn't lead, believe it: only it knows whether a majority still responds.
             let denies =
                 matches!(reports.get(&leader.node), Some(Some(report)) if report.leader != Some(leader));
-            (leader.node != self.0.config.node_id && !denies).then_some(LeaderLink {
+            if leader.node == self.0.config.node_id || denies {
+                return None;
+            }
+
+            Some(LeaderLink {
                 leader: leader.node,
                 term: leader.term,
                 outbound: reports.contains_key(&leader.node),
@@ -69,8 +74,11 @@ impl Replica {
         Box::pin(async move {
             let known = self.survey().nearby_links().await?;
             let status = self.status();
+
+            // Among equally good successors, the one with the longest log can take over soonest.
             let best = successor::best(status.id, &status.voters, &known).into_iter();
             let chosen = best.max_by_key(|node| status.matched.get(node).copied())?;
+
             // A member that has started or stopped during the survey would make the others look better connected.
             let own = self.survey().own_links().await;
             (known.get(&status.id) == Some(&own)).then_some(chosen)

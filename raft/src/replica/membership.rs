@@ -52,6 +52,7 @@ impl Replica {
         }))
     }
 
+    /// Runs a change with a timeout, and returns the index of its last entry.
     async fn change(
         &self,
         change: impl Future<Output = Result<LogId, ChangeError>>,
@@ -64,6 +65,7 @@ impl Replica {
             }
             change.await
         };
+
         // A membership change commits two entries (the joint and the final configuration), so allow two proposal timeouts.
         match timeout(2 * self.timing().propose, self.0.seeds.scope(change)).await {
             Ok(changed) => changed.map(|last| last.index()),
@@ -83,17 +85,22 @@ impl Replica {
             .raft
             .with_raft_state(|state| Arc::clone(state.membership_state.effective()));
         let current = current.await.map_err(|_| ChangeError::Stopped)?;
+
         let sets = current.membership().get_joint_config();
         let newest = sets.last().cloned().unwrap_or_default();
         let mut voters = voters.unwrap_or_else(|| newest.clone());
         voters.retain(|id| Some(*id) != leaving);
         let mut members: BTreeMap<u64, PeerAddr> =
             current.nodes().map(|(id, addr)| (*id, addr.clone())).collect();
+
+        // A joint configuration comes first, unless the new voters already are one of the current sets.
         let mut previous = *current.log_id();
         if !sets.contains(&voters) {
             let joint = vec![newest, voters.clone()];
             previous = Some(self.append_membership(previous, joint, members.clone()).await?);
         }
+
+        // The leaving member may be a voter in the joint configuration, so only the final one drops it.
         members.retain(|id, _| Some(*id) != leaving);
         self.append_membership(previous, vec![voters], members).await
     }
@@ -111,6 +118,7 @@ impl Replica {
                 unknown.node_id
             ))
         })?;
+
         let unchanged = Precondition::LastMembershipLogId {
             last_membership_log_id: previous,
         };

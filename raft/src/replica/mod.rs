@@ -1,4 +1,4 @@
-//! [`Replica`], the handle to one member of a group, and the wiring of its components.
+//! [`Replica`], the handle to one member of a group. `start` connects its components:
 //!
 //! ```text
 //! propose ──► openraft ──► log_store ──► wal ──► Disk
@@ -23,13 +23,13 @@ mod lease_gate;
 mod links;
 mod membership;
 mod stall;
+mod start;
 mod successor;
 mod supervisor;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -39,39 +39,24 @@ use openraft::Raft;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, Fatal, ForwardReason, InitializeError, RaftError};
 use openraft::raft::WriteOption;
-use tokio::sync::{MutexGuard, mpsc, watch};
+use tokio::sync::{MutexGuard, watch};
 use tokio::time::{Instant, timeout, timeout_at};
-use tokio_util::task::AbortOnDropHandle;
 
 use self::barrier::Barrier;
 use self::check_quorum::CheckQuorum;
 use self::lease_gate::LeaseGate;
 pub use self::links::LeaderLink;
 pub use self::stall::FailingVoters;
+pub use self::start::StartOptions;
 use crate::applier::Applier;
-use crate::attachments::Attachments;
 use crate::checkpoint::Position;
 use crate::config::{Config, Timing};
-use crate::disk::{Disk, rewrite_marked};
-use crate::disk_pins::DiskPins;
-use crate::error::{
-    CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, StartError, WaitError,
-};
+use crate::error::{CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, WaitError};
 use crate::fatal::FatalReporter;
-use crate::log_store::LogStore;
-use crate::manifest;
-use crate::network::Network;
-use crate::port_guard::PortGuard;
 use crate::runtime::SeededSpawner;
-use crate::service::Service;
-use crate::snapshot::{self, SnapshotStore};
-use crate::state_machine::{Capture, StateMachine};
+use crate::state_machine::Capture;
 use crate::status::{Role, Status};
-use crate::tls::PeerTls;
-use crate::transport::{
-    self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastHeard,
-    LateDials, Pacing, PreVoteConnections, Quarantine, Reachability, Rejections, Server, Stage, Vacancy,
-};
+use crate::transport::{CallClient, Context};
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
@@ -80,15 +65,6 @@ use crate::types::{AppData, PeerAddr, TypeConfig};
 /// crash, which the log is designed to survive.
 #[derive(Clone)]
 pub struct Replica(Arc<Inner>);
-
-/// Settings of a replica besides its [`Config`].
-#[derive(Default)]
-pub struct StartOptions {
-    /// The initial quarantine, if the disk is a copy; see [`Replica::start_in`].
-    pub quarantine: Option<Quarantine>,
-    /// Encrypts the connections to peers, and authenticates them by their keys.
-    pub tls: Option<PeerTls>,
-}
 
 struct Inner {
     config: Config,
@@ -104,290 +80,12 @@ struct Inner {
     status: watch::Receiver<Status>,
     faults: FatalReporter,
     applied: watch::Receiver<Option<u64>>,
-    /// Asks the supervisor to shut down.
-    stop: mpsc::Sender<()>,
-    /// Whether the shutdown is complete.
-    stopped: watch::Receiver<bool>,
+    supervisor: supervisor::Handle,
     listen: String,
     started_empty: bool,
 }
 
 impl Replica {
-    /// Opens the disk, restores the state machine from the newest snapshot, replays the entries known to be committed, starts
-    /// listening, and joins in the protocol.
-    pub fn start(
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        Self::start_in(None, config, disk, network, machine, service)
-    }
-
-    /// [`Replica::start`], with a quarantine if the disk is a copy that may have forgotten votes and entries. The replica then takes no
-    /// part in Raft until a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
-    pub fn start_in(
-        quarantine: Option<Quarantine>,
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        let options = StartOptions {
-            quarantine,
-            tls: None,
-        };
-        Self::start_with(options, config, disk, network, machine, service)
-    }
-
-    /// [`Replica::start`], with options.
-    pub fn start_with(
-        options: StartOptions,
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        let faults = FatalReporter::new();
-        let opening = Self::open(faults.clone(), options, config, disk, network, machine, service);
-
-        // Background tasks already use the disk during the start, and their failure ends it too.
-        Box::pin(async move {
-            tokio::select! {
-                biased;
-                Some(fault) = faults.first() => Err(fault.into()),
-                opened = opening => opened,
-            }
-        })
-    }
-
-    fn open(
-        faults: FatalReporter,
-        StartOptions { quarantine, tls }: StartOptions,
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        Box::pin(async move {
-            let mut openraft_config = config.to_openraft().map_err(StartError::Config)?;
-            let lock = disk.lock().await.map_err(|error| match error.kind() {
-                io::ErrorKind::WouldBlock => StartError::Locked(error),
-                _ => FatalError::disk(&error).into(),
-            })?;
-
-            let seeds = SeededSpawner::new(config.seed, faults.clone());
-            let (cluster, node) = (config.cluster_id, config.node_id);
-            let new_disk = (u128::from(seeds.draw()) << 64) | u128::from(seeds.draw());
-            let poisoned = faults.clone();
-            let on_poison = Box::new(move |error: &io::Error| poisoned.disk(error));
-            let log = LogStore::open(Arc::clone(&disk), cluster, node, new_disk, &config.log, on_poison)
-                .await
-                .map_err(|e| FatalError::disk(&e))?;
-            let loss = manifest::check(&*disk).await.map_err(|e| FatalError::disk(&e))?;
-            let incomplete = loss.is_some();
-            let quarantined = incomplete || quarantine.is_some();
-            let loss = loss.filter(|_| quarantine.is_none());
-            // Disable elections after a data loss. The quarantine only blocks vote requests, and a sole voter wins without sending any.
-            openraft_config.enable_elect = loss.is_none();
-            let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
-                .await
-                .map_err(|e| FatalError::disk(&e))?;
-            let attachments = machine
-                .attachments()
-                .unwrap_or_else(|| Attachments::new(Arc::clone(&disk)));
-            rewrite_marked(&*disk, snapshot::DIR)
-                .await
-                .map_err(|e| FatalError::disk(&e))?;
-            let (store, newest) = SnapshotStore::open(Arc::clone(&disk), attachments.clone(), cluster, node)
-                .await
-                .map_err(|e| FatalError::disk(&e))?;
-            log.check_snapshot(newest.as_ref().and_then(|(meta, _)| meta.last_log_id))
-                .map_err(|e| FatalError::disk(&e))?;
-            let started_empty = newest.is_none() && log.is_empty() && !incomplete;
-            let batch_bytes = config.log.max_batch_bytes;
-            let (verifier, forger) = (machine.verifier(), machine.forger());
-            let applier = Applier::open(
-                machine,
-                log.clone(),
-                store.clone(),
-                newest,
-                &config.snapshots,
-                batch_bytes,
-                faults.clone(),
-            )
-            .await?;
-            let applied = applier.progress();
-
-            let listener = network
-                .listen(&config.listen)
-                .await
-                .map_err(|source| StartError::Listen {
-                    addr: config.listen.clone(),
-                    source,
-                })?;
-            let listen = listener.local_addr();
-
-            let context = Arc::new(Context {
-                config: config.clone(),
-                identity: *log.identity(),
-                network,
-                tls: tls.clone(),
-                pre_voted: PreVoteConnections::default(),
-                seeds: seeds.clone(),
-                pins,
-                reachability: Reachability::default(),
-                last_heard: LastHeard::default(),
-                pacing: Pacing::default(),
-                vacancy: Vacancy::default(),
-                append_failures: AppendFailures::default(),
-                addresses: Addresses::new(config.addresses.clone()),
-                late_dials: LateDials::default(),
-                call_backs: CallBacks::default(),
-                rejections: Rejections::default(),
-                stage: if quarantined {
-                    Stage::Isolated
-                } else {
-                    Stage::Trusted
-                }
-                .into(),
-                loss,
-                confirmed_leader: None.into(),
-                withheld: watch::Sender::new(false),
-                sending: watch::Sender::new(Vec::new()),
-                floor: AtomicU64::new(0),
-                disk_hung: AtomicBool::new(false),
-                attachments,
-                verifier,
-                forger,
-                faults: faults.clone(),
-            });
-            // Start the repair task before the log is replayed, because the replay may need a damaged attachment.
-            let members = applier.clone();
-            seeds.spawn(transport::repair_attachments(Arc::clone(&context), move || {
-                members.members()
-            }));
-            let starting = Raft::new(
-                node,
-                Arc::new(openraft_config),
-                ClientFactory {
-                    context: Arc::clone(&context),
-                    log: log.clone(),
-                },
-                log.clone(),
-                applier.clone(),
-            );
-            // Starting openraft replays the log. Do that in a spawned task: large batches use `block_in_place`, which isn't allowed if
-            // the caller runs on a `LocalSet`.
-            let scoped = seeds.clone();
-            let replay = tokio::spawn(async move { scoped.scope(starting).await });
-            let raft = match AbortOnDropHandle::new(replay).await {
-                Ok(Ok(raft)) => raft,
-                Ok(Err(RaftError::APIError(invalid))) => return Err(StartError::Config(invalid.to_string())),
-                Ok(Err(RaftError::Fatal(fatal))) => return Err(fault_of(&fatal).into()),
-                Err(ended) => match ended.try_into_panic() {
-                    Ok(panic) => std::panic::resume_unwind(panic),
-                    Err(cancelled) => return Err(FatalError::disk(&io::Error::other(cancelled)).into()),
-                },
-            };
-
-            let server = Server {
-                context: Arc::clone(&context),
-                raft: raft.clone(),
-                log: log.clone(),
-                snapshots: Installer {
-                    context: Arc::clone(&context),
-                    raft: raft.clone(),
-                    applier: applier.clone(),
-                    log: log.clone(),
-                    store,
-                    installing: tokio::sync::Mutex::default(),
-                    refused: parking_lot::Mutex::default(),
-                },
-                service,
-                guard: PortGuard::default(),
-            };
-            let server = Arc::new(server);
-            seeds.spawn(transport::serve(listener, Arc::clone(&server)));
-            let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
-            let barrier = Barrier::start(&seeds, raft.clone(), check_quorum.clone(), config.timing.read);
-            let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
-            supervisor::trigger_snapshots(&seeds, raft.clone(), applier.clone());
-            let (status, status_rx) = watch::channel(Status {
-                id: node,
-                ..Status::default()
-            });
-            let status = Arc::new(status);
-            supervisor::mirror_status(
-                &seeds,
-                &raft,
-                applied.clone(),
-                Arc::clone(&status),
-                faults.clone(),
-            );
-            let purge = supervisor::Purge::new(raft.clone());
-            supervisor::purge_behind_snapshots(
-                &seeds,
-                purge.clone(),
-                log.clone(),
-                status_rx.clone(),
-                Arc::clone(&context),
-                &config.snapshots,
-            );
-            seeds.spawn(leader_log::run(Arc::clone(&context), status_rx.clone()));
-            seeds.spawn(transport::greet_members(Arc::clone(&context), status_rx.clone()));
-            seeds.spawn(transport::keep_standing_connections(server, status_rx.clone()));
-            if let Some(tls) = tls {
-                seeds.spawn(transport::follow_members(tls.clone(), status_rx.clone()));
-                seeds.spawn(transport::look_up_keys(
-                    Arc::clone(&context),
-                    tls,
-                    status_rx.clone(),
-                ));
-            }
-            if quarantined {
-                let waiting =
-                    transport::quarantine(Arc::clone(&context), raft.clone(), status_rx.clone(), quarantine);
-                let (raft, log, faults) = (raft.clone(), log.clone(), faults.clone());
-                seeds.spawn(async move {
-                    if let Err(error) =
-                        admission::rejoin(waiting, &raft, &log, incomplete.then_some(&*disk)).await
-                    {
-                        faults.disk(&error);
-                    }
-                });
-            }
-            supervisor::forget_removed(&seeds, Arc::clone(&context), status_rx.clone(), faults.clone());
-            let supervised = faults.clone();
-            let (stop, stopped) =
-                supervisor::start(raft.clone(), seeds.clone(), log, status, supervised, lock);
-
-            Ok(Replica(Arc::new(Inner {
-                caller: CallClient::new(Arc::clone(&context)),
-                context,
-                config,
-                raft,
-                applier,
-                purge,
-                seeds,
-                barrier,
-                check_quorum,
-                lease_gate,
-                status: status_rx,
-                faults,
-                applied,
-                stop,
-                stopped,
-                listen,
-                started_empty,
-            })))
-        })
-    }
-
     /// Forms a group of these voters. To be called on every one of them at the first start, with the same
     /// members; does nothing if the log is not empty.
     ///
@@ -417,12 +115,14 @@ impl Replica {
                     limit,
                 });
             }
+
             let bytes = payloads.iter().map(Bytes::len).sum();
             let deadline = Instant::now() + self.timing().propose + self.timing().transfer(bytes);
             loop {
                 let Some(turn) = self.0.lease_gate.pass(deadline).await else {
                     return Err(ProposeError::NotLeader { leader: None });
                 };
+
                 let writing = self.0.seeds.scope(self.write(&payloads, turn));
                 match timeout_at(deadline, writing).await {
                     Ok(Some(result)) => return result,
@@ -434,7 +134,8 @@ impl Replica {
         })
     }
 
-    /// Submits payloads to openraft, then admits the next proposal. `None` if openraft currently accepts none.
+    /// Submits payloads to openraft, and waits until they are applied. `None` if the leader's lease has lapsed, in which case nothing
+    /// was appended.
     async fn write(
         &self,
         payloads: &[Bytes],
@@ -444,7 +145,10 @@ impl Replica {
         let Ok(mut results) = self.0.raft.client_write_many(data, WriteOption::default()).await else {
             return Some(Err(ProposeError::Stopped));
         };
+
+        // The payloads now have their place in openraft's queue, so the next proposal can't overtake them.
         drop(turn);
+
         let mut indexes = Vec::with_capacity(payloads.len());
         while let Some(result) = results.next().await {
             let refused = match result {
@@ -466,10 +170,12 @@ impl Replica {
             };
             return Some(Err(refused));
         }
-        Some(match indexes.len() == payloads.len() {
-            true => Ok(indexes),
-            false => Err(ProposeError::Stopped),
-        })
+
+        // The results end early if openraft stops.
+        if indexes.len() != payloads.len() {
+            return Some(Err(ProposeError::Stopped));
+        }
+        Some(Ok(indexes))
     }
 
     /// On the leader: returns an index that, once applied, reflects every write acknowledged by any node before this call. Does not
@@ -499,17 +205,19 @@ impl Replica {
         }
     }
 
-    /// Sends a request to a member's [`Service`] and waits for the answer.
+    /// Sends a request to a member's [`Service`](crate::Service) and waits for the answer.
     pub async fn call(&self, peer: u64, request: Bytes, deadline: Duration) -> Result<Bytes, CallError> {
         if self.0.seeds.is_stopped() {
             return Err(CallError::Stopped);
         }
+
         let addr = self.0.status.borrow().addrs.get(&peer).cloned();
         // A new node has no membership yet, so fall back to the configured addresses.
         let addr = addr.or_else(|| self.0.context.addresses.configured().remove(&peer).map(PeerAddr));
         let Some(addr) = addr else {
             return Err(CallError::UnknownPeer(peer));
         };
+
         self.0.caller.call(peer, &addr.0, request, deadline).await
     }
 
@@ -537,13 +245,14 @@ impl Replica {
         self.0.context.withheld.subscribe()
     }
 
-    /// Takes a snapshot of everything applied so far, once [`StateMachine::is_settled`] allows it. Returns the last index of the newest
-    /// snapshot when it is durable, or `None` if nothing was applied yet.
+    /// Takes a snapshot of everything applied so far, once [`is_settled`](crate::StateMachine::is_settled) allows it. Returns the
+    /// last index of the newest snapshot when it is durable, or `None` if nothing was applied yet.
     pub fn trigger_snapshot(&self, deadline: Duration) -> BoxFuture<'_, Result<Option<u64>, WaitError>> {
         Box::pin(async move {
             let Some(applied) = *self.0.applied.borrow() else {
                 return Ok(None);
             };
+
             let mut status = self.0.status.clone();
             let taking = async {
                 loop {
@@ -551,11 +260,13 @@ impl Replica {
                     if before >= Some(applied) {
                         return Ok(before);
                     }
+
                     self.0
                         .seeds
                         .scope(self.0.raft.trigger().snapshot())
                         .await
                         .map_err(|_| WaitError::Stopped)?;
+
                     // openraft ignores the trigger while it builds a snapshot. If that one covers too little, the loop triggers another.
                     let taken =
                         status.wait_for(|status| status.snapshot > before || status.role == Role::Stopped);
@@ -565,6 +276,7 @@ impl Replica {
                     }
                 }
             };
+
             timeout(deadline, taking)
                 .await
                 .unwrap_or(Err(WaitError::Deadline))
@@ -602,6 +314,7 @@ impl Replica {
         if shown.role == Role::Stopped {
             return shown.clone();
         }
+
         let metrics = self.0.raft.metrics();
         let metrics = metrics.borrow_watched();
         supervisor::to_status(&metrics, *self.0.applied.borrow())
@@ -660,11 +373,13 @@ impl Replica {
             if self.0.faults.watch().borrow().is_none() && !self.0.seeds.is_stopped() {
                 self.hand_over_before_shutdown().await;
             }
+
             // Sending fails only if a stop was already requested or the supervisor has exited.
-            let _ = self.0.stop.try_send(());
-            let mut stopped = self.0.stopped.clone();
+            let _ = self.0.supervisor.stop.try_send(());
+            let mut stopped = self.0.supervisor.stopped.clone();
             // An error means that the supervisor has exited and released its resources, which is what we wait for.
             let _ = stopped.wait_for(|stopped| *stopped).await;
+
             match &*self.0.faults.watch().borrow() {
                 Some(fault) => Err(fault.clone()),
                 None => Ok(()),

@@ -3,6 +3,8 @@
 //! Nodes don't relay, so a leader collects signatures only from the voters that it has two-way links with. Leadership therefore climbs
 //! towards the voter with the most such links, if necessary through a neighbour that is no better than the leader itself.
 //!
+//! A node is *fit* if it could lead, and so can be counted on to sign; see [`Links::fit`].
+//!
 //! # Leadership never moves in a cycle
 //!
 //! A node's [`Rank`] depends only on the links and on which nodes are fit, not on who asks, and every handover raises it. That includes
@@ -24,6 +26,49 @@ struct Rank {
     members: usize,
 }
 
+/// What a leader knows of the cluster's links.
+struct Topology<'a> {
+    /// One set of voters, or two during a change of members.
+    voters: &'a [BTreeSet<u64>],
+    known: &'a BTreeMap<u64, Links>,
+}
+
+impl Topology<'_> {
+    /// The fit voters that `node` has two-way links with, itself included. `None` if it hasn't reported them.
+    fn signers(&self, node: u64) -> Option<Vec<u64>> {
+        let fit = self.known.get(&node)?.fit.as_ref()?;
+        let is_voter = |other: &u64| self.voters.iter().any(|set| set.contains(other));
+        Some(fit.iter().copied().filter(is_voter).collect())
+    }
+
+    /// The rank of `node`, which is too low if reports are missing.
+    fn rank(&self, node: u64) -> Rank {
+        let signers = self.signers(node).unwrap_or_default();
+        let counts_nearby = signers
+            .iter()
+            .filter_map(|signer| Some(self.signers(*signer)?.len()));
+        Rank {
+            best_nearby: counts_nearby.max().unwrap_or(0),
+            signers: signers.len(),
+            members: self.known.get(&node).map_or(0, |links| links.two_way.len()),
+        }
+    }
+
+    /// Whether all reports that the rank of `node` depends on are known.
+    fn has_exact_rank(&self, node: u64) -> bool {
+        let Some(signers) = self.signers(node) else {
+            return false;
+        };
+        signers.iter().all(|signer| self.signers(*signer).is_some())
+    }
+
+    /// Whether `node`, which has these links, could win an election and lead.
+    fn is_electable(&self, node: u64, links: &Links) -> bool {
+        let is_voter = self.voters.iter().all(|set| set.contains(&node));
+        is_voter && links.can_lead && is_quorum(self.voters, &links.two_way)
+    }
+}
+
 /// The best successors of `leader`, which are equally good. There are none if it should keep leading.
 ///
 /// `known` has the links of the leader, of its neighbours, and of theirs, as far as they were reported.
@@ -31,37 +76,26 @@ pub(super) fn best(leader: u64, voters: &[BTreeSet<u64>], known: &BTreeMap<u64, 
     let Some(own) = known.get(&leader) else {
         return Vec::new();
     };
-    let signers = |node: u64| -> Option<Vec<u64>> {
-        let fit = known.get(&node)?.fit.as_ref()?.iter().copied();
-        Some(Vec::from_iter(
-            fit.filter(|node| voters.iter().any(|set| set.contains(node))),
-        ))
-    };
+
     // Missing reports can only make a rank too low. That is harmless for a successor, but not for the leader.
-    let rank = |node: u64| {
-        let near = signers(node).unwrap_or_default();
-        let counts = near.iter().filter_map(|other| Some(signers(*other)?.len()));
-        Rank {
-            best_nearby: counts.max().unwrap_or(0),
-            signers: near.len(),
-            members: known.get(&node).map_or(0, |links| links.two_way.len()),
-        }
-    };
-    let is_ranked = signers(leader).is_some_and(|near| near.iter().all(|node| signers(*node).is_some()));
-    let own_rank = rank(leader);
+    let topology = Topology { voters, known };
+    let is_ranked = topology.has_exact_rank(leader);
+    let own_rank = topology.rank(leader);
+
     let mut better = BTreeMap::<Rank, Vec<u64>>::new();
-    for (&node, links) in known.iter().filter(|(node, _)| own.two_way.contains(node)) {
-        let is_voter = voters.iter().all(|set| set.contains(&node));
-        if !is_voter || !links.can_lead || !is_quorum(voters, &links.two_way) {
+    for (&node, links) in known {
+        if !own.two_way.contains(&node) || !topology.is_electable(node, links) {
             continue;
         }
+
         if is_ranked {
             // The next step may never come, so this one must not lose signers.
-            let rank = rank(node);
+            let rank = topology.rank(node);
             if rank > own_rank && rank.signers >= own_rank.signers {
                 better.entry(rank).or_default().push(node);
             }
         } else if links.two_way.is_superset(&own.two_way) && links.two_way != own.two_way {
+            // This is the rule of releases up to 0.5.0, which compares only the links.
             let rank = Rank {
                 members: links.two_way.len(),
                 ..Rank::default()
@@ -69,7 +103,13 @@ pub(super) fn best(leader: u64, voters: &[BTreeSet<u64>], known: &BTreeMap<u64, 
             better.entry(rank).or_default().push(node);
         }
     }
-    better.pop_last().map(|(_, nodes)| nodes).unwrap_or_default()
+
+    let successors = better.pop_last().map(|(_, nodes)| nodes).unwrap_or_default();
+    debug_assert!(
+        !successors.contains(&leader),
+        "no node is better placed than itself"
+    );
+    successors
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Background tasks around openraft: status updates, size-triggered snapshots, log purging and shutdown.
+//!
+//! - The log is never purged beyond the newest snapshot.
+//! - If openraft stops without being asked to, a fault is reported and the whole replica stops.
+//! - The directory stays locked until the log is closed, so the next process never finds a writer at work.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,6 +12,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::Fatal;
 use openraft::metrics::RaftServerMetrics;
+use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{Raft, RaftMetrics, ServerState};
 use tokio::sync::{mpsc, watch};
 
@@ -24,19 +29,21 @@ use crate::transport::Context;
 use crate::types::TypeConfig;
 
 /// The interval at which a certified snapshot is triggered again. openraft ignores a trigger while it handles another.
-const RETRIGGER: Duration = Duration::from_millis(20);
+const RETRIGGER_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Triggers a snapshot whenever enough bytes were applied, or a checkpoint was certified.
 pub(super) fn trigger_snapshots(seeds: &SeededSpawner, raft: Raft<TypeConfig, Applier>, applier: Applier) {
     seeds.spawn(async move {
         loop {
             applier.snapshot_due().await;
+
+            // Trigger once, and then again for as long as a certified checkpoint still waits to be saved.
             loop {
                 if raft.trigger().snapshot().await.is_err() {
                     return;
                 }
                 if applier.has_certified() {
-                    tokio::time::sleep(RETRIGGER).await;
+                    tokio::time::sleep(RETRIGGER_INTERVAL).await;
                 }
                 if !applier.has_certified() {
                     break;
@@ -50,6 +57,7 @@ pub(super) fn trigger_snapshots(seeds: &SeededSpawner, raft: Raft<TypeConfig, Ap
 #[derive(Clone)]
 pub(super) struct Purge {
     raft: Raft<TypeConfig, Applier>,
+    /// The highest index requested so far.
     asked: Arc<AtomicU64>,
 }
 
@@ -79,9 +87,51 @@ impl Purge {
 }
 
 /// The maximum number of entries retained for peers that lag or are receiving an older snapshot. Each costs memory.
-const HELD_ENTRIES: u64 = 500_000;
+const MAX_RETAINED_ENTRIES: u64 = 500_000;
 /// The maximum bytes retained for such peers, as a multiple of `keep_bytes`.
-const HELD_TIMES: usize = 4;
+const MAX_RETAINED_BYTES_FACTOR: usize = 4;
+
+/// Decides how much of the log is kept behind a snapshot.
+struct Retention {
+    log: LogStore,
+    keep_entries: u64,
+    keep_bytes: usize,
+}
+
+impl Retention {
+    /// The index up to which the log is purged even if a peer still needs it.
+    fn floor(&self, snapshot: u64) -> u64 {
+        // Limit the log kept for lagging peers in bytes too, so that it can't fill the disk.
+        let max_bytes = self.keep_bytes.saturating_mul(MAX_RETAINED_BYTES_FACTOR);
+        let by_bytes = self.log.beyond(snapshot, max_bytes).unwrap_or(0);
+        let by_count = snapshot.saturating_sub(MAX_RETAINED_ENTRIES);
+        by_count.max(by_bytes)
+    }
+
+    /// The last index to purge, if any.
+    fn last_to_purge(&self, inputs: PurgeInputs, floor: u64) -> Option<u64> {
+        let snapshot = inputs.snapshot?;
+        let by_count = snapshot.checked_sub(self.keep_entries);
+        let by_bytes = self.log.beyond(snapshot, self.keep_bytes);
+        let by_policy = by_count.max(by_bytes)?;
+
+        // A peer that is receiving a snapshot needs the entries after it next.
+        match inputs.oldest_in_transit {
+            Some(in_transit) => Some(by_policy.min(in_transit.max(floor))),
+            None => Some(by_policy),
+        }
+    }
+}
+
+/// The indexes whose change may allow another purge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct PurgeInputs {
+    /// The last index of the newest snapshot.
+    snapshot: Option<u64>,
+    purged: Option<u64>,
+    /// The last index of the oldest snapshot that is being sent to a peer.
+    oldest_in_transit: Option<u64>,
+}
 
 /// Purges the log after each new snapshot. Keeps the entries retained by count and size, and those needed by peers that are receiving
 /// an older snapshot.
@@ -96,44 +146,60 @@ pub(super) fn purge_behind_snapshots(
     context: Arc<Context>,
     keep: &SnapshotPolicy,
 ) {
-    let (keep_entries, keep_bytes) = (keep.keep_entries, keep.keep_bytes);
+    let retention = Retention {
+        log,
+        keep_entries: keep.keep_entries,
+        keep_bytes: keep.keep_bytes,
+    };
+
     seeds.spawn(async move {
         let mut sending = context.sending.subscribe();
-        let (mut seen, mut asked, mut led) = (None, None, false);
-        let (mut newest, mut floor) = (None, 0);
+        let mut last_inputs = None;
+        let mut requested = None;
+        let mut was_leader = false;
+        let mut newest_snapshot = None;
+        let mut floor = 0;
+
         loop {
-            let (covered, purged, leads) = {
-                let status = status.borrow_and_update();
-                (status.snapshot, status.purged, status.role == Role::Leader)
-            };
-            if std::mem::replace(&mut led, leads) && !leads && purge.finish_deferred().await.is_err() {
+            let Status {
+                snapshot,
+                purged,
+                role,
+                ..
+            } = *status.borrow_and_update();
+            let is_leader = role == Role::Leader;
+            if was_leader && !is_leader && purge.finish_deferred().await.is_err() {
                 return;
             }
-            let needed = sending.borrow_and_update().iter().min().copied();
-            if let Some(covered) = covered.filter(|covered| Some(*covered) > newest) {
-                newest = Some(covered);
-                // Limit the log kept for lagging peers in bytes too, so that it can't fill the disk.
-                let by_bytes = log.beyond(covered, keep_bytes.saturating_mul(HELD_TIMES));
-                floor = covered.saturating_sub(HELD_ENTRIES).max(by_bytes.unwrap_or(0));
+            was_leader = is_leader;
+
+            let inputs = PurgeInputs {
+                snapshot,
+                purged,
+                oldest_in_transit: sending.borrow_and_update().iter().min().copied(),
+            };
+
+            if let Some(index) = snapshot
+                && snapshot > newest_snapshot
+            {
+                newest_snapshot = snapshot;
+                floor = retention.floor(index);
                 context.floor.store(floor, Ordering::Relaxed);
             }
-            let now = Some((covered, purged, needed));
-            if now != seen && (asked <= purged || !leads) {
-                seen = now;
-                let beyond = covered.and_then(|covered| {
-                    let by_count = covered.checked_sub(keep_entries);
-                    let beyond = by_count.max(log.beyond(covered, keep_bytes))?;
-                    Some(needed.map_or(beyond, |needed| beyond.min(needed.max(floor))))
-                });
-                if beyond > asked {
-                    asked = beyond;
-                    if let Some(upto) = beyond
-                        && purge.up_to(upto).await.is_err()
-                    {
+
+            let is_deferred = is_leader && requested > purged;
+            if last_inputs != Some(inputs) && !is_deferred {
+                last_inputs = Some(inputs);
+                if let Some(last) = retention.last_to_purge(inputs, floor)
+                    && Some(last) > requested
+                {
+                    requested = Some(last);
+                    if purge.up_to(last).await.is_err() {
                         return;
                     }
                 }
             }
+
             let changed = tokio::select! {
                 biased;
                 changed = status.changed() => changed,
@@ -147,7 +213,7 @@ pub(super) fn purge_behind_snapshots(
 }
 
 /// The minimum interval between status updates that only report progress.
-const PROGRESS: Duration = Duration::from_millis(20);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Updates the status, and reports if openraft stops. Leader and membership changes are published immediately; progress is
 /// throttled, because each update wakes all watchers.
@@ -160,29 +226,17 @@ pub(super) fn mirror_status(
 ) {
     let mut metrics = raft.metrics();
     let mut server = raft.server_metrics();
+
     seeds.spawn(async move {
-        let mut gone = false;
+        let mut is_closed = false;
         loop {
             let shown = without_contact(&server.borrow_and_update());
-            let (seen, stopped) = {
-                let metrics = metrics.borrow_and_update();
-                (
-                    to_status(&metrics, *applied.borrow_and_update()),
-                    metrics.running_state.clone().err(),
-                )
-            };
-            if let Some(fatal) = stopped.as_ref().filter(|fatal| !matches!(fatal, Fatal::Stopped)) {
-                faults.report(fault_of(fatal));
-            }
-            status.send_if_modified(|known| {
-                let changed = *known != seen;
-                *known = seen;
-                changed
-            });
-            if stopped.is_some() {
+            let is_running = publish_status(&mut metrics, &mut applied, &status, &faults);
+            if !is_running {
                 return;
             }
-            if gone {
+
+            if is_closed {
                 // openraft publishes a reason for every orderly stop. A channel that closed without one means a panic.
                 faults.report(FatalError {
                     kind: FatalErrorKind::Core,
@@ -190,32 +244,74 @@ pub(super) fn mirror_status(
                 });
                 return;
             }
-            let progress = async {
-                let alive = tokio::select! {
-                    biased;
-                    changed = metrics.changed() => changed.is_ok(),
-                    changed = applied.changed() => changed.is_ok(),
-                };
-                tokio::time::sleep(PROGRESS).await;
-                alive
-            };
-            let server_change = async {
-                while server.changed().await.is_ok() {
-                    if without_contact(&server.borrow_watched()) != shown {
-                        return true;
-                    }
-                }
-                false
-            };
-            let alive = tokio::select! {
+
+            // If a channel has closed, loop once more to read openraft's final metrics.
+            let is_open = tokio::select! {
                 biased;
-                alive = server_change => alive,
-                alive = progress => alive,
+                is_open = wait_for_server_change(&mut server, &shown) => is_open,
+                is_open = wait_for_progress(&mut metrics, &mut applied) => is_open,
             };
-            // If the channel has closed, loop once more to read openraft's final metrics.
-            gone = !alive;
+            is_closed = !is_open;
         }
     });
+}
+
+type MetricsReceiver = WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>;
+type ServerMetricsReceiver = WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>;
+
+/// Publishes the current status, and reports openraft's fatal error if it has one. Returns whether openraft still runs.
+fn publish_status(
+    metrics: &mut MetricsReceiver,
+    applied: &mut watch::Receiver<Option<u64>>,
+    status: &watch::Sender<Status>,
+    faults: &FatalReporter,
+) -> bool {
+    let metrics = metrics.borrow_and_update();
+    let current = to_status(&metrics, *applied.borrow_and_update());
+    let stop_reason = metrics.running_state.clone().err();
+    drop(metrics);
+
+    // Report the fault first, so that whoever sees the stopped status also finds its cause.
+    if let Some(fatal) = &stop_reason
+        && !matches!(fatal, Fatal::Stopped)
+    {
+        faults.report(fault_of(fatal));
+    }
+
+    status.send_if_modified(|published| {
+        let is_changed = *published != current;
+        *published = current;
+        is_changed
+    });
+    stop_reason.is_none()
+}
+
+/// Waits until the role, the vote, the leader or the membership differs from `shown`. Returns `false` if the channel has closed.
+async fn wait_for_server_change(
+    server: &mut ServerMetricsReceiver,
+    shown: &RaftServerMetrics<TypeConfig>,
+) -> bool {
+    while server.changed().await.is_ok() {
+        if without_contact(&server.borrow_watched()) != *shown {
+            return true;
+        }
+    }
+    false
+}
+
+/// Waits for any change, and then for [`PROGRESS_INTERVAL`], so that further changes share its update. Returns `false` if a channel
+/// has closed.
+async fn wait_for_progress(
+    metrics: &mut MetricsReceiver,
+    applied: &mut watch::Receiver<Option<u64>>,
+) -> bool {
+    let is_open = tokio::select! {
+        biased;
+        changed = metrics.changed() => changed.is_ok(),
+        changed = applied.changed() => changed.is_ok(),
+    };
+    tokio::time::sleep(PROGRESS_INTERVAL).await;
+    is_open
 }
 
 /// The metrics without the time of the leader's last request, which changes with every append.
@@ -247,12 +343,13 @@ pub(super) fn forget_removed(
         let mut members = BTreeSet::new();
         loop {
             let now: BTreeSet<u64> = status.borrow_and_update().addrs.keys().copied().collect();
-            for gone in update_members(&mut members, now) {
-                if let Err(error) = context.pins.forget(gone).await {
+            for removed in update_members(&mut members, now) {
+                if let Err(error) = context.pins.forget(removed).await {
                     faults.disk(&error);
                     return;
                 }
             }
+
             if status.changed().await.is_err() {
                 return;
             }
@@ -293,6 +390,14 @@ pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>)
     }
 }
 
+/// The channels to the task that shuts the replica down.
+pub(super) struct Handle {
+    /// Asks for the shutdown.
+    pub(super) stop: mpsc::Sender<()>,
+    /// Whether the shutdown is complete.
+    pub(super) stopped: watch::Receiver<bool>,
+}
+
 /// Starts the task that holds the directory lock and shuts the replica down on request or after a fatal error.
 pub(super) fn start(
     raft: Raft<TypeConfig, Applier>,
@@ -301,10 +406,11 @@ pub(super) fn start(
     status: Arc<watch::Sender<Status>>,
     faults: FatalReporter,
     lock: DiskLock,
-) -> (mpsc::Sender<()>, watch::Receiver<bool>) {
+) -> Handle {
     let (stop_tx, mut stop) = mpsc::channel(1);
     let (stopped_tx, stopped) = watch::channel(false);
     let mut shown = status.subscribe();
+
     tokio::spawn(async move {
         tokio::select! {
             biased;
@@ -314,6 +420,8 @@ pub(super) fn start(
             // If the task of its state machine has panicked, openraft stops as if it had been asked to.
             _ = shown.wait_for(|status| status.role == Role::Stopped) => faults.panic("a task of openraft"),
         }
+
+        // openraft and the tasks use the log, so they stop before it is closed.
         if let Err(error) = raft.shutdown().await {
             tracing::error!(%error, "openraft failed to shut down");
         }
@@ -321,20 +429,28 @@ pub(super) fn start(
         if let Err(error) = log.close().await {
             faults.disk(&error);
         }
+
         // Skip the final sync after a fault, because a failing disk may hang.
         let is_clean = faults.watch().borrow().is_none();
         if is_clean && let Err(error) = log.sync_end().await {
             faults.disk(&error);
         }
+
         status.send_modify(|status| {
             status.role = Role::Stopped;
             status.leader = None;
             status.matched.clear();
         });
+
+        // Unlock first, because whoever awaits the shutdown may open the directory again at once.
         drop(lock);
         stopped_tx.send_replace(true);
     });
-    (stop_tx, stopped)
+
+    Handle {
+        stop: stop_tx,
+        stopped,
+    }
 }
 
 #[cfg(test)]
