@@ -1,7 +1,7 @@
 //! Every asset's running account during the allocation, and what it passes upstream.
 //!
 //! Changes propagate bottom-up as differences, once per asset. Propagation is deferred until an asset with downstream assets is
-//! read ([`Accounts::propagate`]).
+//! read ([`Accounts::propagate`]). A leaf's account is always current, because nothing arrives from below it.
 
 use crate::flows::{AssetFlows, EnergyCo2};
 use crate::network::{Network, Trade};
@@ -36,6 +36,20 @@ pub(crate) struct Passed {
     pub(crate) from: EnergyCo2,
 }
 
+/// The energy of a [`Passed`], or a sum or difference of such energies.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct PassedEnergy {
+    pub(crate) to: i128,
+    pub(crate) from: i128,
+}
+
+/// Changes to an asset's foreign inflow and outflow, caused by the assets directly below it.
+#[derive(Clone, Copy, Debug, Default)]
+struct Arrived {
+    got: EnergyCo2,
+    gave: EnergyCo2,
+}
+
 impl Account {
     /// Returns the surplus; a negative one is a deficit.
     pub(crate) fn surplus(&self) -> i128 {
@@ -44,8 +58,11 @@ impl Account {
 
     /// Returns up to `energy` with its CO2, from the foreign inflow and then from the generation.
     pub(crate) fn supply(&self, energy: i128) -> EnergyCo2 {
-        let (mut got, mut made) = (self.flows.got + self.own_known, self.flows.made);
+        let mut made = self.flows.made;
+        let mut got = self.flows.got + self.own_known;
         got.energy -= self.unknown;
+
+        // A negative outflow counts as inflow, and a negative inflow has used up some of the generation.
         if self.flows.gave.energy < 0 {
             got -= self.flows.gave;
         }
@@ -53,8 +70,10 @@ impl Account {
             made += got;
             got = EnergyCo2::default();
         }
+
         let from_got = energy.min(got.energy);
-        got.part(from_got) + made.part((energy - from_got).min(made.energy).max(0))
+        let from_made = (energy - from_got).min(made.energy).max(0);
+        got.part(from_got) + made.part(from_made)
     }
 
     /// Returns what it consumes and passes downstream.
@@ -63,48 +82,62 @@ impl Account {
         flows.used + flows.gave
     }
 
+    /// Returns what it passes upstream: its metered flows and its residual, less its contracts' counters.
     fn passes_on(&self) -> Passed {
         if self.detached {
             return Passed::default();
         }
-        let (made, used, residual) = (self.flows.made, self.flows.used, self.flows.close());
+
+        let AssetFlows { made, used, .. } = self.flows;
+        let residual = self.flows.close();
         Passed {
             to: made + residual.end_out - residual.net_in - self.counters_to,
             from: used + residual.end_in - residual.net_out - self.counters_from,
         }
     }
 
-    /// Returns the change in (delivered, drawn) energy if the foreign inflow grew by `delta`.
-    pub(crate) fn passes_on_with(&self, delta: i128) -> (i128, i128) {
-        let (made, used) = (self.flows.made.energy, self.flows.used.energy);
+    /// Returns how the energy that it passes upstream would change if the foreign inflow grew by `delta`.
+    pub(crate) fn passes_on_with(&self, delta: i128) -> PassedEnergy {
+        // This is the energy of `AssetFlows::close`, without the cost of its CO2.
         let passed = |residual: i128| {
-            let (over, under) = (residual.max(0), (-residual).max(0));
-            let (net_out, net_in) = (over.min(used), under.min(made));
-            (over - net_out - net_in, under - net_in - net_out)
+            let surplus = residual.max(0);
+            let deficit = (-residual).max(0);
+            let net_out = surplus.min(self.flows.used.energy);
+            let net_in = deficit.min(self.flows.made.energy);
+            PassedEnergy {
+                to: surplus - net_out - net_in,
+                from: deficit - net_in - net_out,
+            }
         };
+
         let residual = self.flows.residual();
-        let (before, after) = (passed(residual), passed(residual + delta));
-        (after.0 - before.0, after.1 - before.1)
+        let before = passed(residual);
+        let after = passed(residual + delta);
+        PassedEnergy {
+            to: after.to - before.to,
+            from: after.from - before.from,
+        }
     }
 }
 
-/// For assets with the same two upstreams, the (delivered, drawn) energy of those in deficit and of those in surplus.
+/// For assets with the same two upstreams, what those in deficit and those in surplus pass upstream.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Siblings {
-    pub(crate) in_deficit: (i128, i128),
-    pub(crate) in_surplus: (i128, i128),
+    pub(crate) in_deficit: PassedEnergy,
+    pub(crate) in_surplus: PassedEnergy,
 }
 
 pub(crate) struct Accounts<'a> {
     network: &'a Network,
     accounts: Vec<Account>,
+    /// Per asset, what it passed upstream at its last update.
     passed: Vec<Passed>,
     /// Indexed like the network's sibling groups.
     siblings: Vec<Siblings>,
     /// Whether `siblings` is kept up to date. It only decides the quantities of contracts with one side above the other.
     counts_siblings: bool,
-    /// Per asset, the changes to (`got`, `gave`) that are not applied yet.
-    arrived: Vec<(EnergyCo2, EnergyCo2)>,
+    /// Per asset, the changes from below that are not applied yet.
+    arrived: Vec<Arrived>,
     /// The bottom-up ranks of the assets with pending changes, once each.
     waiting: BinaryHeap<Reverse<u32>>,
     is_waiting: Vec<bool>,
@@ -152,7 +185,9 @@ impl<'a> Accounts<'a> {
     }
 
     fn reset(&mut self, values: &Values) {
-        let (network, count) = (self.network, self.network.order.len());
+        let network = self.network;
+        let count = network.order.len();
+
         self.accounts.clear();
         self.accounts
             .extend(values.made.iter().zip(&values.used).map(|(made, used)| Account {
@@ -163,6 +198,7 @@ impl<'a> Accounts<'a> {
                 },
                 ..Account::default()
             }));
+
         refill(&mut self.siblings, network.siblings.len());
         refill(&mut self.sold, network.pairs);
         for flags in [&mut self.is_waiting, &mut self.is_changed, &mut self.is_edited] {
@@ -171,6 +207,8 @@ impl<'a> Accounts<'a> {
         self.waiting.clear();
         self.changed.clear();
         self.edited.clear();
+
+        // Firm contracts deliver whatever the supply is, so all other contracts must find them booked.
         for (trade, cap) in network.trades.iter().zip(&values.caps) {
             if trade.is_firm() && *cap >= trade.terms.load_min {
                 self.book_firm(trade, (*cap).into());
@@ -183,6 +221,7 @@ impl<'a> Accounts<'a> {
         let partner = &mut self.accounts[trade.terms.partner as usize];
         partner.flows.got.energy += trade.sign() * energy;
         partner.unknown += trade.sign() * energy;
+
         let owner = &mut self.accounts[trade.terms.owner as usize];
         owner.own -= trade.sign() * energy;
         match trade.terms.direction {
@@ -244,7 +283,7 @@ impl<'a> Accounts<'a> {
     /// Gives access to an account, and defers all effects to [`Self::propagate`], which must precede the next [`Self::change`].
     pub(crate) fn edit(&mut self, asset: u32) -> &mut Account {
         if !std::mem::replace(&mut self.is_edited[asset as usize], true) {
-            self.count(asset, -1);
+            self.count_in_siblings(asset, -1);
             self.edited.push(asset);
         }
         self.mark_changed(asset);
@@ -254,7 +293,8 @@ impl<'a> Accounts<'a> {
     /// Drops the metered CO2, which makes propagation cheaper. Use it before [`Self::propagate_all`].
     pub(crate) fn ignore_co2(&mut self) {
         for account in &mut self.accounts {
-            (account.flows.made.co2, account.flows.used.co2) = (0, 0);
+            account.flows.made.co2 = 0;
+            account.flows.used.co2 = 0;
         }
     }
 
@@ -266,6 +306,8 @@ impl<'a> Accounts<'a> {
         for asset in &network.order {
             self.change(*asset, |_| {});
         }
+
+        // Each upstream came after the assets below it, so whatever they queued has been applied.
         self.waiting.clear();
         self.is_waiting.fill(false);
     }
@@ -276,6 +318,8 @@ impl<'a> Accounts<'a> {
             self.is_edited[asset as usize] = false;
             self.update(asset, |_| {});
         }
+
+        // The lowest rank goes first, so an asset is updated once, after all changes from below have arrived.
         while let Some(Reverse(index)) = self.waiting.pop() {
             let asset = self.network.order[index as usize];
             self.is_waiting[asset as usize] = false;
@@ -285,7 +329,7 @@ impl<'a> Accounts<'a> {
 
     /// Changes an account and queues the effect on its upstreams.
     pub(crate) fn change(&mut self, asset: u32, change: impl FnOnce(&mut Account)) {
-        self.count(asset, -1);
+        self.count_in_siblings(asset, -1);
         self.update(asset, change);
     }
 
@@ -293,37 +337,44 @@ impl<'a> Accounts<'a> {
     fn update(&mut self, asset: u32, change: impl FnOnce(&mut Account)) {
         let index = asset as usize;
         let before = self.passed[index];
-        let (got, gave) = std::mem::take(&mut self.arrived[index]);
+
+        let arrived = std::mem::take(&mut self.arrived[index]);
         let account = &mut self.accounts[index];
-        account.flows.got += got;
-        account.flows.gave += gave;
+        account.flows.got += arrived.got;
+        account.flows.gave += arrived.gave;
         change(account);
+
         let after = account.passes_on();
         self.passed[index] = after;
-        self.count(asset, 1);
+        self.count_in_siblings(asset, 1);
         self.mark_changed(asset);
-        let (to, from) = (self.network.upstream_to[index], self.network.upstream_from[index]);
+
+        let to = self.network.upstream_to[index];
+        let from = self.network.upstream_from[index];
         self.arrive(to, after.to - before.to, EnergyCo2::default());
         self.arrive(from, EnergyCo2::default(), after.from - before.from);
     }
 
+    /// Queues a change to an upstream's foreign inflow and outflow.
     fn arrive(&mut self, asset: u32, got: EnergyCo2, gave: EnergyCo2) {
         if asset == ROOT || (got, gave) == Default::default() {
             return;
         }
+
         if !std::mem::replace(&mut self.is_waiting[asset as usize], true) {
             self.waiting.push(Reverse(self.network.rank[asset as usize]));
         }
         let arrived = &mut self.arrived[asset as usize];
-        arrived.0 += got;
-        arrived.1 += gave;
+        arrived.got += got;
+        arrived.gave += gave;
     }
 
     /// Adds the asset to its sibling group's sums (`sign` 1) or removes it (−1).
-    fn count(&mut self, asset: u32, sign: i128) {
+    fn count_in_siblings(&mut self, asset: u32, sign: i128) {
         if !self.counts_siblings {
             return;
         }
+
         let passed = self.passed[asset as usize];
         let surplus = self.accounts[asset as usize].surplus();
         let group = &mut self.siblings[self.network.siblings_of[asset as usize] as usize];
@@ -332,7 +383,7 @@ impl<'a> Accounts<'a> {
             -1 => &mut group.in_deficit,
             _ => return,
         };
-        side.0 += sign * passed.to.energy;
-        side.1 += sign * passed.from.energy;
+        side.to += sign * passed.to.energy;
+        side.from += sign * passed.from.energy;
     }
 }

@@ -1,4 +1,6 @@
 //! Largest-remainder apportionment, which divides a pool's energy among its contracts.
+//!
+//! Unless all weights are 0, the parts add up to exactly the total, and each is its exact proportion rounded down or up.
 
 use std::cmp::Reverse;
 use std::iter::Sum;
@@ -11,8 +13,8 @@ const FULL_SHARE: i128 = 1_000_000;
 pub(crate) fn fixed_total(available: i128, shares: &[i128]) -> i128 {
     let sum: i128 = shares.iter().sum();
     // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
-    let all = FULL_SHARE - sum < i128::try_from(shares.len()).unwrap_or(FULL_SHARE);
-    if all {
+    let is_whole = FULL_SHARE - sum < i128::try_from(shares.len()).unwrap_or(FULL_SHARE);
+    if is_whole {
         available
     } else {
         available * sum / FULL_SHARE
@@ -44,6 +46,8 @@ pub fn apportion(total: i64, weights: &[i64], epoch: u64, parts: &mut Vec<i64>) 
     if total.checked_mul(largest).is_some() {
         return apportion_in(total, weights, epoch, parts);
     }
+
+    // The products don't fit into 64 bits, so take the slower way.
     let weights: Vec<i128> = weights.iter().copied().map(i128::from).collect();
     let mut wide = Vec::new();
     apportion_in(i128::from(total), &weights, epoch, &mut wide);
@@ -54,17 +58,24 @@ pub fn apportion(total: i64, weights: &[i64], epoch: u64, parts: &mut Vec<i64>) 
 
 /// [`apportion`] for an integer type that is wide enough for every `total × weight`.
 pub(crate) fn apportion_in<N: Integer>(total: N, weights: &[N], epoch: u64, parts: &mut Vec<N>) {
-    let (zero, one) = (N::from(false), N::from(true));
+    let zero = N::from(false);
+    let one = N::from(true);
+
     parts.clear();
     let sum: N = weights.iter().copied().sum();
     if sum == zero {
         parts.resize(weights.len(), zero);
         return;
     }
+
+    // Among equal remainders the lowest `turn` wins. Index `first` has turn 0 and moves with the epoch, so no contract is always favoured.
     let count = weights.len();
     let first = usize::try_from(epoch % count as u64).unwrap_or(0);
+    let mut turn = count - first;
+
+    // Round every part down.
     let mut remainders = Vec::with_capacity(count);
-    let (mut left, mut turn) = (total, count - first);
+    let mut left = total;
     for weight in weights {
         turn = if turn == count { 0 } else { turn };
         let product = total * *weight;
@@ -74,6 +85,8 @@ pub(crate) fn apportion_in<N: Integer>(total: N, weights: &[N], epoch: u64, part
         remainders.push((Reverse(product % sum), turn));
         turn += 1;
     }
+
+    // Give the units that are left to the largest remainders, one each.
     let left = left.try_into().unwrap_or(0);
     if left == 0 {
         return;

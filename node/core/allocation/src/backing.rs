@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::accounts::Accounts;
+use crate::accounts::{Account, Accounts};
 use crate::allocator::saturate;
 use crate::flows::EnergyCo2;
 use crate::network::{Ancestors, InputError, Network};
@@ -66,35 +66,32 @@ impl Backing {
             accounts.propagate_all();
             accounts
         };
-        let (mut metered, mut traded) = (self.metered_only.then(from_values), from_values());
+
+        // `traded` includes the contracts' deliveries, and `metered` doesn't.
+        let mut metered = self.metered_only.then(from_values);
+        let mut traded = from_values();
         for (contract, delivered) in contracts.iter().zip(delivered) {
             book(&mut traded, contract, delivered);
         }
         traded.propagate();
+
         let mut ancestors = Ancestors::new(self.network.order.len());
         let mut backed = vec![EnergyCo2::default(); self.fills.len()];
         for index in self.deepest_first() {
-            let Fill { asset, energy, .. } = self.fills[index];
-            let (sells, member) = (energy < 0, traded.of(asset));
-            let above = ancestors.of(self.network.upstreams(), asset).iter();
-            let energy = above
-                .map(|upper| traded.of(*upper))
-                .filter(|upper| if sells { upper.sold > 0 } else { upper.bought > 0 })
-                .chain([member])
-                .chain(metered.iter().map(|metered| metered.of(asset)))
-                .map(|account| account.surplus() * if sells { 1 } else { -1 })
-                .fold(i128::from(energy).abs(), i128::min)
-                .max(0);
-            backed[index] = match sells {
-                true => EnergyCo2::new(energy, member.supply(energy).co2),
-                false => member.demand().part(energy),
-            };
+            let fill = self.fills[index];
+            let above = ancestors.of(self.network.upstreams(), fill.asset);
+            let amount = backed_part(fill, above, &traded, metered.as_ref());
+            backed[index] = amount;
+
+            // Book it before the next fill, so that the same energy can't back a fill of an asset above too.
+            let inflow = if fill.energy < 0 { -amount } else { amount };
             for accounts in metered.iter_mut().chain([&mut traded]) {
-                accounts.edit(asset).flows.got += if sells { -backed[index] } else { backed[index] };
+                accounts.edit(fill.asset).flows.got += inflow;
                 accounts.propagate();
             }
         }
         self.cover_purchases(&mut backed);
+
         let flow = |amount: EnergyCo2| Flow {
             energy: saturate(amount.energy),
             co2: saturate(amount.co2),
@@ -104,12 +101,7 @@ impl Backing {
 
     /// The fills' indexes, so that a flat takes its own energy before its house can.
     fn deepest_first(&self) -> Vec<usize> {
-        let mut depths = vec![0_u32; self.network.order.len()];
-        for asset in self.network.order.iter().rev().map(|asset| *asset as usize) {
-            let depth = |column: &[u32]| depths.get(column[asset] as usize).copied().unwrap_or(0);
-            let [from, to] = self.network.upstreams().map(depth);
-            depths[asset] = 1 + from.max(to);
-        }
+        let depths = self.network.depths();
         let mut order = Vec::from_iter(0..self.fills.len());
         order.sort_by_key(|index| Reverse(depths[self.fills[*index].asset as usize]));
         order
@@ -117,13 +109,20 @@ impl Backing {
 
     /// Gives each purchase its share of the CO2 of its market's sales.
     fn cover_purchases(&self, backed: &mut [EnergyCo2]) {
-        let mut totals = BTreeMap::<u32, [EnergyCo2; 2]>::new();
+        let mut totals = BTreeMap::<u32, MarketTotals>::new();
         for (fill, amount) in self.fills.iter().zip(backed.iter()) {
-            totals.entry(fill.market).or_default()[usize::from(fill.energy > 0)] += *amount;
+            let total = totals.entry(fill.market).or_default();
+            if fill.energy > 0 {
+                total.purchases += *amount;
+            } else {
+                total.sales += *amount;
+            }
         }
+
+        // Sales may cover only a part of the purchases. The rest keeps the CO2 of the buyer's own demand.
         for (fill, amount) in self.fills.iter().zip(backed) {
             if fill.energy > 0 && amount.energy > 0 {
-                let [sales, purchases] = totals[&fill.market];
+                let MarketTotals { sales, purchases } = totals[&fill.market];
                 let covered =
                     amount.energy.saturating_mul(sales.energy.min(purchases.energy)) / purchases.energy;
                 *amount = sales.part(covered) + amount.part(amount.energy - covered);
@@ -132,26 +131,74 @@ impl Backing {
     }
 }
 
+/// The backed parts of one market's fills.
+#[derive(Clone, Copy, Default)]
+struct MarketTotals {
+    sales: EnergyCo2,
+    purchases: EnergyCo2,
+}
+
+/// Returns the part of a sale that its member's surplus backs, or the part of a purchase that its deficit backs. `above` are the
+/// assets above the member.
+fn backed_part(
+    fill: Fill,
+    above: &[u32],
+    traded: &Accounts<'_>,
+    metered: Option<&Accounts<'_>>,
+) -> EnergyCo2 {
+    let sells = fill.energy < 0;
+    let available = |account: &Account| {
+        if sells {
+            account.surplus()
+        } else {
+            -account.surplus()
+        }
+    };
+    let member = traded.of(fill.asset);
+
+    let mut energy = i128::from(fill.energy).abs().min(available(member));
+    if let Some(metered) = metered {
+        energy = energy.min(available(metered.of(fill.asset)));
+    }
+
+    // An asset above may have traded the member's energy by contract, so only what it has left counts.
+    for upper in above.iter().map(|upper| traded.of(*upper)) {
+        let has_traded = if sells { upper.sold > 0 } else { upper.bought > 0 };
+        if has_traded {
+            energy = energy.min(available(upper));
+        }
+    }
+
+    let energy = energy.max(0);
+    if sells {
+        EnergyCo2::new(energy, member.supply(energy).co2)
+    } else {
+        member.demand().part(energy)
+    }
+}
+
 /// Books a contract's final delivery and its counter.
 fn book(accounts: &mut Accounts<'_>, contract: &Contract, delivered: &Delivered) {
     let amount = EnergyCo2::new(delivered.energy, delivered.co2);
     let counter = EnergyCo2::new(delivered.energy, delivered.counter_co2);
+
     let owner = accounts.edit(contract.owner);
-    let (seller, buyer, to_partner, counters) = match contract.direction {
-        Direction::To => (contract.owner, contract.partner, amount, &mut owner.counters_to),
-        Direction::From => (
-            contract.partner,
-            contract.owner,
-            -amount,
-            &mut owner.counters_from,
-        ),
+    let to_partner = match contract.direction {
+        Direction::To => {
+            owner.counters_to += counter;
+            amount
+        }
+        Direction::From => {
+            owner.counters_from += counter;
+            -amount
+        }
     };
-    *counters += counter;
     owner.own -= to_partner.energy;
     owner.own_known -= to_partner;
     accounts.edit(contract.partner).flows.got += to_partner;
+
     if contract.delivery != Delivery::Firm {
-        accounts.edit(seller).sold += amount.energy;
-        accounts.edit(buyer).bought += amount.energy;
+        accounts.edit(contract.seller()).sold += amount.energy;
+        accounts.edit(contract.buyer()).bought += amount.energy;
     }
 }

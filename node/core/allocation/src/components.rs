@@ -1,4 +1,7 @@
 //! Splits a community into connected components, which are allocated independently.
+//!
+//! No contract or upstream link crosses between components, except at the root, so allocating them one by one gives the same result as
+//! allocating the whole.
 
 use crate::network::{InputError, Network};
 use crate::types::{Contract, ROOT, Terms};
@@ -20,13 +23,20 @@ pub(crate) struct Members {
     pub(crate) contracts: Vec<u32>,
 }
 
+/// An asset's component, and its index there.
+#[derive(Clone, Copy, Debug)]
+struct Location {
+    component: u32,
+    index: u32,
+}
+
 /// A community's components that have contracts. They depend on the terms alone, so epochs with equal terms can share them.
 #[derive(Debug, Default)]
 pub struct Components {
     terms: Terms,
     pub(crate) all: Vec<Component>,
-    /// Per asset, its component and its index there; [`NONE`] if it isn't connected to any contract.
-    locations: Vec<(u32, u32)>,
+    /// Per asset. The component is [`NONE`] if it isn't connected to any contract.
+    locations: Vec<Location>,
 }
 
 impl Components {
@@ -37,17 +47,11 @@ impl Components {
     pub fn new(terms: Terms) -> Result<Components, InputError> {
         terms.check()?;
         let assets = terms.upstream_from.len();
-        let mut sets = UnionFind::new(assets);
-        for (asset, (from, to)) in (0..).zip(terms.upstream_from.iter().zip(&terms.upstream_to)) {
-            for up in [*from, *to].into_iter().filter(|up| *up != ROOT) {
-                sets.join(asset, up);
-            }
-        }
-        for contract in &terms.contracts {
-            sets.join(contract.owner, contract.partner);
-        }
-        // The component of each set's representative.
-        let (mut component_of, mut members) = (vec![NONE; assets], Vec::<Members>::new());
+        let mut sets = UnionFind::connect(&terms);
+
+        // Only a set with a contract becomes a component. `component_of` is indexed by the set's representative.
+        let mut component_of = vec![NONE; assets];
+        let mut members = Vec::<Members>::new();
         for (index, contract) in (0..).zip(&terms.contracts) {
             let component = &mut component_of[sets.of(contract.owner) as usize];
             if *component == NONE {
@@ -56,15 +60,24 @@ impl Components {
             }
             members[*component as usize].contracts.push(index);
         }
-        let mut locations = vec![(NONE, NONE); assets];
+
+        let nowhere = Location {
+            component: NONE,
+            index: NONE,
+        };
+        let mut locations = vec![nowhere; assets];
         for asset in 0..number(assets) {
             let component = component_of[sets.of(asset) as usize];
             if component != NONE {
                 let own = &mut members[component as usize].assets;
-                locations[asset as usize] = (component, number(own.len()));
+                locations[asset as usize] = Location {
+                    component,
+                    index: number(own.len()),
+                };
                 own.push(asset);
             }
         }
+
         let all = members
             .into_iter()
             .map(|members| members.component(&terms, &locations));
@@ -82,7 +95,7 @@ impl Components {
 
     /// Returns an asset's component and its index there.
     pub(crate) fn locate(&self, asset: u32) -> Option<(usize, usize)> {
-        let (component, index) = self.locations[asset as usize];
+        let Location { component, index } = self.locations[asset as usize];
         (component != NONE).then_some((component as usize, index as usize))
     }
 }
@@ -93,17 +106,19 @@ fn number(index: usize) -> u32 {
 }
 
 impl Members {
-    fn component(self, terms: &Terms, locations: &[(u32, u32)]) -> Result<Component, InputError> {
-        let here = |asset: u32| match asset {
+    /// Builds the network of these members, in which assets have their indexes within the component.
+    fn component(self, terms: &Terms, locations: &[Location]) -> Result<Component, InputError> {
+        let local = |asset: u32| match asset {
             ROOT => ROOT,
-            asset => locations[asset as usize].1,
+            asset => locations[asset as usize].index,
         };
         let column = |all: &[u32]| {
             self.assets
                 .iter()
-                .map(|asset| here(all[*asset as usize]))
+                .map(|asset| local(all[*asset as usize]))
                 .collect()
         };
+
         let contracts = self
             .contracts
             .iter()
@@ -113,12 +128,14 @@ impl Members {
             upstream_to: column(&terms.upstream_to),
             contracts: contracts
                 .map(|contract| Contract {
-                    owner: here(contract.owner),
-                    partner: here(contract.partner),
+                    owner: local(contract.owner),
+                    partner: local(contract.partner),
                     ..contract
                 })
                 .collect(),
         };
+
+        // An error must name the asset by its index in the whole community.
         let network = Network::new(&own).map_err(|error| match error {
             InputError::Circle(asset) => InputError::Circle(self.assets[asset as usize]),
             error => error,
@@ -134,10 +151,21 @@ impl Members {
 struct UnionFind(Vec<u32>);
 
 impl UnionFind {
-    fn new(assets: usize) -> UnionFind {
-        UnionFind((0..number(assets)).collect())
+    /// Joins each asset with its upstreams, except the root, and with its contract partners.
+    fn connect(terms: &Terms) -> UnionFind {
+        let mut sets = UnionFind((0..number(terms.upstream_from.len())).collect());
+        for (asset, (from, to)) in (0..).zip(terms.upstream_from.iter().zip(&terms.upstream_to)) {
+            for up in [*from, *to].into_iter().filter(|up| *up != ROOT) {
+                sets.join(asset, up);
+            }
+        }
+        for contract in &terms.contracts {
+            sets.join(contract.owner, contract.partner);
+        }
+        sets
     }
 
+    /// Returns the representative of an asset's set.
     fn of(&mut self, mut asset: u32) -> u32 {
         loop {
             let up = self.0[asset as usize];
@@ -151,7 +179,8 @@ impl UnionFind {
     }
 
     fn join(&mut self, a: u32, b: u32) {
-        let (a, b) = (self.of(a), self.of(b));
+        let a = self.of(a);
+        let b = self.of(b);
         self.0[a as usize] = b;
     }
 }

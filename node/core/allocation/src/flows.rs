@@ -25,14 +25,17 @@ impl EnergyCo2 {
         if self.energy <= 0 || energy == 0 || self.co2 == 0 {
             return 0;
         }
+
         let product = self.co2.saturating_mul(energy);
-        let (whole, rest) = (product / self.energy, product % self.energy);
-        whole
-            + if rest.unsigned_abs() >= self.energy.unsigned_abs().div_ceil(2) {
-                rest.signum()
-            } else {
-                0
-            }
+        let whole = product / self.energy;
+        let rest = product % self.energy;
+
+        let is_half_or_more = rest.unsigned_abs() >= self.energy.unsigned_abs().div_ceil(2);
+        if is_half_or_more {
+            whole + rest.signum()
+        } else {
+            whole
+        }
     }
 
     /// Returns `energy` with its proportional CO2.
@@ -145,6 +148,7 @@ impl AssetFlows {
             got,
             gave,
         } = self.normalised();
+
         let mut postings = Residual::default();
         if residual > 0 {
             let netted = residual.min(used.energy).max(0);

@@ -32,7 +32,9 @@ pub struct IncrementalAllocation {
     /// The number of stale components, and a list that includes them all.
     stale: usize,
     changed: Vec<usize>,
+    /// The components that may be allocated ahead, in the order in which they became ready.
     ready: VecDeque<usize>,
+    /// Whether [`Self::release_all`] was called.
     released: bool,
     delivered: Vec<Delivered>,
     backing: Option<Box<Backing>>,
@@ -64,12 +66,14 @@ impl IncrementalAllocation {
 
     fn of(components: Arc<Components>, values: &Values) -> Result<IncrementalAllocation, InputError> {
         let terms = components.terms();
-        let (assets, contracts) = (terms.upstream_from.len(), terms.contracts.len());
-        if [values.made.len(), values.used.len()] != [assets; 2] || values.caps.len() != contracts {
+        let contracts = terms.contracts.len();
+        if !values.has_lengths(terms.upstream_from.len(), contracts) {
             return Err(InputError::Length);
         }
+
         let states = components.all.iter().map(|component| {
-            let (members, is_leaf) = (&component.members, &component.network.is_leaf);
+            let members = &component.members;
+            let is_leaf = &component.network.is_leaf;
             State {
                 values: Values {
                     epoch: values.epoch,
@@ -82,6 +86,7 @@ impl IncrementalAllocation {
                 missing: is_leaf.iter().filter(|is_leaf| **is_leaf).count(),
             }
         });
+
         let count = components.all.len();
         Ok(IncrementalAllocation {
             rules: Rules::Two,
@@ -127,7 +132,8 @@ impl IncrementalAllocation {
     #[must_use]
     pub fn backed_by_contracts(mut self, is_allowed: bool) -> IncrementalAllocation {
         if let Some(backing) = &mut self.backing {
-            (backing.metered_only, backing.backed) = (!is_allowed, None);
+            backing.metered_only = !is_allowed;
+            backing.backed = None;
         }
         self
     }
@@ -147,6 +153,8 @@ impl IncrementalAllocation {
             add(&mut backing.values, asset as usize, made, used);
             backing.backed = None;
         }
+
+        // An asset in no component can't affect any contract.
         let Some((component, index)) = self.components.locate(asset) else {
             return;
         };
@@ -156,6 +164,7 @@ impl IncrementalAllocation {
             self.stale += 1;
             self.changed.push(component);
         }
+
         if std::mem::take(&mut state.awaited[index]) {
             state.missing -= 1;
             if state.missing == 0 {
@@ -179,6 +188,8 @@ impl IncrementalAllocation {
         for component in std::mem::take(&mut self.changed) {
             self.allocate(component);
         }
+
+        // The backing comes last, because it takes the deliveries as input.
         if let Some(backing) = self.backing.as_mut().filter(|backing| backing.backed.is_none()) {
             backing.backed = Some(backing.run(&self.components.terms().contracts, &self.delivered));
         }
@@ -206,11 +217,13 @@ impl IncrementalAllocation {
 
     /// Allocates a component if it is stale.
     fn allocate(&mut self, number: usize) {
-        let (component, state) = (&self.components.all[number], &mut self.states[number]);
+        let component = &self.components.all[number];
+        let state = &mut self.states[number];
         if !std::mem::take(&mut state.stale) {
             return;
         }
         self.stale -= 1;
+
         // `of` has checked the lengths, so this can't fail.
         let allocated = allocator::run(self.rules, &component.network, &state.values);
         for (index, delivered) in component.members.contracts.iter().zip(allocated) {

@@ -3,9 +3,24 @@
 //! [`allocate_under`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the metered [`Values`], and returns
 //! one [`Delivered`] per contract. It is a pure function of numbers: no ids, bookings, seals, clock or I/O.
 //!
-//! Contract owners take turns (`turn_order`). In its turn an owner serves its contracts in merit order (`allocator`), and every
-//! asset's flows are updated incrementally (`accounts`). Under rules 2 the turns determine energy and CO2. Under rules 3 the energy
-//! is determined beforehand, priority by priority (`quantities`), and the turns only add the CO2.
+//! # How contracts share a surplus
+//!
+//! Suppose that a seller has 1,000 Wh left, and owns three PPAs with buyers who lack 600, 600 and 800 Wh. No cap is reached.
+//!
+//! | the PPAs are | they deliver | because |
+//! | --- | --- | --- |
+//! | [`Delivery::Matched`] | 600, 400, 0 | each takes all it can, in *merit order*: lowest priority number first, then oldest first |
+//! | [`Delivery::SharedByNeed`] | 300, 300, 400 | at one priority they form a *pool*, which is divided in proportion to the needs |
+//! | [`Delivery::SharedByKey`], with 70, 20 and 10 % | 600, 200, 100 | each gets at most its part, and nobody gets the unused 100 Wh |
+//!
+//! What no contract takes goes to the seller's upstream. If contracts of equal priority have different owners, the owners take turns
+//! (`turn_order`), and ties between them are broken differently in each epoch.
+//!
+//! # Where to read on
+//!
+//! From rules 3 on, there are two passes. The first (`quantities`) determines the energy, priority by priority, and is the place to
+//! start. In the second (`allocator`), each owner has one turn in which its contracts get their CO2. Rules 2 have only the second
+//! pass, which then determines the energy too. Both passes keep every asset's surplus up to date in `accounts`.
 //!
 //! Markets clear by [`auction`]. What the meters back of their fills is computed after the contracts (`backing`).
 
@@ -53,8 +68,7 @@ pub fn allocate_under(
     network: &Network,
     values: &Values,
 ) -> Result<Vec<Delivered>, InputError> {
-    let (assets, contracts) = (network.order.len(), network.trades.len());
-    if [values.made.len(), values.used.len()] != [assets; 2] || values.caps.len() != contracts {
+    if !values.has_lengths(network.order.len(), network.trades.len()) {
         return Err(InputError::Length);
     }
     Ok(allocator::run(rules, network, values))

@@ -10,6 +10,7 @@ pub(crate) struct Multimap {
 impl Multimap {
     pub(crate) fn new(keys: usize, members: impl Iterator<Item = (u32, u32)>) -> Multimap {
         let pairs: Vec<(u32, u32)> = members.collect();
+
         // A counting sort: each offset starts at its key's end, and the members are placed from the last to the first.
         let mut offsets = vec![0; keys + 1];
         for (key, _) in &pairs {
@@ -18,6 +19,7 @@ impl Multimap {
         for key in 0..keys {
             offsets[key + 1] += offsets[key];
         }
+
         let mut members = vec![0; pairs.len()];
         for (key, member) in pairs.into_iter().rev() {
             offsets[key as usize] -= 1;

@@ -1,6 +1,9 @@
 //! Validates an epoch's terms and precomputes what depends on them alone: bottom-up order, merit orders and each contract's
 //! sides.
+//!
+//! In a [`Network`] every index is valid and the upstreams form no cycle, so the rest of the crate checks neither.
 
+use crate::flows::EnergyCo2;
 use crate::multimap::Multimap;
 use crate::types::{Contract, Delivery, Direction, ROOT, Terms};
 
@@ -38,12 +41,14 @@ impl Terms {
         if self.upstream_to.len() != count || u32::try_from(count).is_err() {
             return Err(InputError::Length);
         }
+
         let known = |asset: u32| (asset as usize) < count;
         for (asset, (from, to)) in (0..).zip(self.upstream_from.iter().zip(&self.upstream_to)) {
             if [from, to].into_iter().any(|up| *up != ROOT && !known(*up)) {
                 return Err(InputError::Upstream(asset));
             }
         }
+
         for (index, contract) in self.contracts.iter().enumerate() {
             if !known(contract.owner) || !known(contract.partner) || contract.owner == contract.partner {
                 return Err(InputError::Party(index));
@@ -94,6 +99,14 @@ impl Trade {
         }
     }
 
+    /// Returns a delivery as the partner's inflow, which is negative if the partner supplies it.
+    pub(crate) fn partner_inflow(&self, amount: EnergyCo2) -> EnergyCo2 {
+        match self.terms.direction {
+            Direction::To => amount,
+            Direction::From => -amount,
+        }
+    }
+
     /// Returns 1 if the partner receives the energy, −1 if it supplies it.
     pub(crate) fn sign(&self) -> i128 {
         match self.terms.direction {
@@ -119,7 +132,7 @@ pub struct Network {
     pub(crate) trades: Vec<Trade>,
     /// The number of distinct (seller, buyer) pairs.
     pub(crate) pairs: usize,
-    /// Per owner, its contracts in merit order.
+    /// Per owner, its contracts in merit order: purchases before sales, then by priority, then oldest first.
     pub(crate) owned: Multimap,
     /// The sibling groups (assets with the same two upstreams), and each asset's group.
     pub(crate) siblings: Vec<Upstreams>,
@@ -138,31 +151,28 @@ impl Network {
         terms.check()?;
         let count = terms.upstream_from.len();
         let order = bottom_up(terms)?;
+
         let mut rank = vec![0; count];
         for (index, asset) in (0..).zip(&order) {
             rank[*asset as usize] = index;
         }
-        let mut is_leaf = vec![true; count];
-        for up in terms.upstream_from.iter().chain(&terms.upstream_to) {
-            if let Some(is_leaf) = is_leaf.get_mut(*up as usize) {
-                *is_leaf = false;
-            }
-        }
+
         let mut network = Network {
             upstream_from: terms.upstream_from.clone(),
             upstream_to: terms.upstream_to.clone(),
             order,
             rank,
-            is_leaf,
+            is_leaf: leaves(terms),
             has_upper: false,
             trades: Vec::with_capacity(terms.contracts.len()),
             pairs: 0,
-            owned: Multimap::default(),
+            owned: merit_orders(terms),
             siblings: Vec::new(),
             siblings_of: Vec::new(),
             draw_from: Multimap::default(),
             deliver_to: Multimap::default(),
         };
+
         let mut above = Ancestors::new(count);
         for contract in &terms.contracts {
             let trade = network.trade(&mut above, contract);
@@ -171,26 +181,11 @@ impl Network {
         }
         network.number_pairs();
         network.group_siblings();
-        let mut merit_order: Vec<u32> = (0..).take(terms.contracts.len()).collect();
-        merit_order.sort_by_key(|index| {
-            let contract = &terms.contracts[*index as usize];
-            (contract.direction, contract.priority, contract.age)
-        });
-        network.owned = Multimap::new(
-            count,
-            merit_order
-                .into_iter()
-                .map(|index| (terms.contracts[index as usize].owner, index)),
-        );
         Ok(network)
     }
 
     fn trade(&self, above: &mut Ancestors, contract: &Contract) -> Trade {
-        let (owner, partner) = (contract.owner, contract.partner);
-        let (seller, buyer) = match contract.direction {
-            Direction::To => (owner, partner),
-            Direction::From => (partner, owner),
-        };
+        let Contract { owner, partner, .. } = *contract;
         let upper = if above.of(self.upstreams(), owner).contains(&partner) {
             Some(partner)
         } else if above.of(self.upstreams(), partner).contains(&owner) {
@@ -198,10 +193,11 @@ impl Network {
         } else {
             None
         };
+
         Trade {
             terms: *contract,
-            seller,
-            buyer,
+            seller: contract.seller(),
+            buyer: contract.buyer(),
             upper,
             between_leaves: [owner, partner].iter().all(|side| self.is_leaf[*side as usize]),
             reaches_owner: upper == Some(owner) && self.receivers(partner).any(|asset| asset == owner),
@@ -219,6 +215,7 @@ impl Network {
             .collect();
         pairs.sort_unstable();
         pairs.dedup();
+
         let number = |seller: u32, buyer: u32| {
             let index = pairs.binary_search(&(seller, buyer)).ok()?;
             u32::try_from(index).ok()
@@ -240,10 +237,12 @@ impl Network {
         let mut siblings: Vec<Upstreams> = (0..count).map(upstreams).collect();
         siblings.sort_unstable();
         siblings.dedup();
+
         let number = |asset: usize| siblings.partition_point(|group| *group < upstreams(asset));
         self.siblings_of = (0..count)
             .map(|asset| u32::try_from(number(asset)).unwrap_or(ROOT))
             .collect();
+
         let by = |side: fn(&Upstreams) -> u32| {
             let numbered = siblings.iter().map(side).zip(0..).filter(|(up, _)| *up != ROOT);
             Multimap::new(count, numbered)
@@ -253,6 +252,19 @@ impl Network {
         self.siblings = siblings;
     }
 
+    /// Returns, per asset, the length of its longest path to the root.
+    pub(crate) fn depths(&self) -> Vec<u32> {
+        let mut depths = vec![0_u32; self.order.len()];
+        // Going from the top down, the depths of an asset's upstreams are known. The root has no entry, and depth 0.
+        for asset in self.order.iter().rev().map(|asset| *asset as usize) {
+            let depth = |upstream: u32| depths.get(upstream as usize).copied().unwrap_or(0);
+            let deeper = depth(self.upstream_from[asset]).max(depth(self.upstream_to[asset]));
+            depths[asset] = 1 + deeper;
+        }
+        depths
+    }
+
+    /// Returns `upstream_from` and `upstream_to`.
     pub(crate) fn upstreams(&self) -> [&[u32]; 2] {
         [&self.upstream_from, &self.upstream_to]
     }
@@ -268,6 +280,32 @@ impl Network {
     }
 }
 
+/// Returns, per asset, whether it is nobody's upstream.
+fn leaves(terms: &Terms) -> Vec<bool> {
+    let mut is_leaf = vec![true; terms.upstream_from.len()];
+    for up in terms.upstream_from.iter().chain(&terms.upstream_to) {
+        if let Some(is_leaf) = is_leaf.get_mut(*up as usize) {
+            *is_leaf = false;
+        }
+    }
+    is_leaf
+}
+
+/// Returns each owner's contracts in merit order.
+fn merit_orders(terms: &Terms) -> Multimap {
+    let mut sorted: Vec<u32> = (0..).take(terms.contracts.len()).collect();
+    sorted.sort_by_key(|index| {
+        let contract = &terms.contracts[*index as usize];
+        (contract.direction, contract.priority, contract.age)
+    });
+
+    let by_owner = sorted
+        .into_iter()
+        .map(|index| (terms.contracts[index as usize].owner, index));
+    Multimap::new(terms.upstream_from.len(), by_owner)
+}
+
+/// Follows one kind of upstream from an asset, excluding the asset itself and the root.
 fn chain(upstream: &[u32], asset: u32) -> impl Iterator<Item = u32> {
     std::iter::successors(Some(asset), |asset| {
         Some(upstream[*asset as usize]).filter(|up| *up != ROOT)
@@ -296,7 +334,10 @@ impl Ancestors {
     pub(crate) fn of(&mut self, upstreams: [&[u32]; 2], asset: u32) -> &[u32] {
         self.search += 1;
         self.found.clear();
-        let (mut next, mut index) = (asset, 0);
+
+        // `found` is also the search's queue, and `index` is its head.
+        let mut next = asset;
+        let mut index = 0;
         loop {
             for up in upstreams.map(|column| column[next as usize]) {
                 if up != ROOT && self.found_by[up as usize] != self.search {
@@ -324,10 +365,13 @@ fn bottom_up(terms: &Terms) -> Result<Vec<u32>, InputError> {
         .filter(|up| *up != ROOT)
     };
     let assets = || (0..).take(terms.upstream_to.len());
+
+    // Per asset, the links from assets below it that aren't sorted yet.
     let mut below = vec![0u32; terms.upstream_to.len()];
     for up in assets().flat_map(upstreams) {
         below[up as usize] += 1;
     }
+
     let mut order: Vec<u32> = assets().filter(|asset| below[*asset as usize] == 0).collect();
     let mut index = 0;
     while let Some(asset) = order.get(index) {
@@ -339,6 +383,8 @@ fn bottom_up(terms: &Terms) -> Result<Vec<u32>, InputError> {
         }
         index += 1;
     }
+
+    // An asset on a cycle, or above one, never gets its turn.
     match below.iter().position(|below| *below > 0) {
         None => Ok(order),
         Some(asset) => Err(InputError::Circle(u32::try_from(asset).unwrap_or(ROOT))),

@@ -1,4 +1,7 @@
 //! Contracted parties take precedence over uncontracted ones, and nothing is sold twice (docs/reference/rules.md, "Supply and demand").
+//!
+//! A house's surplus is net of all its flats. If it sells to one of them, the other flats' deficits must not reduce its supply, so they
+//! count as detached. The accounts stay as they are: a [`Precedence`] holds only the differences that detaching would make.
 
 use crate::accounts::Accounts;
 use crate::network::{Network, Trade};
@@ -30,6 +33,8 @@ impl Precedence {
             return precedence;
         };
         let upper_sells = trade.seller == upper;
+
+        // Take back what the competitors pass upstream. The accounts have it summed by sibling group, so none is visited.
         let siblings = if upper_sells {
             &network.draw_from
         } else {
@@ -37,38 +42,42 @@ impl Precedence {
         };
         for number in siblings.of(upper) {
             let group = accounts.group(*number);
-            let (to, from) = if upper_sells {
+            let passed = if upper_sells {
                 group.in_deficit
             } else {
                 group.in_surplus
             };
             let upstreams = network.siblings[*number as usize];
-            precedence.add(network, upstreams.to, -to);
-            precedence.add(network, upstreams.from, from);
+            precedence.add(network, upstreams.to, -passed.to);
+            precedence.add(network, upstreams.from, passed.from);
         }
+
         let competes = |asset: u32| {
             let surplus = accounts.of(asset).surplus();
-            match upper_sells {
-                true => network.upstream_from[asset as usize] == upper && surplus < 0,
-                false => network.upstream_to[asset as usize] == upper && surplus > 0,
+            if upper_sells {
+                network.upstream_from[asset as usize] == upper && surplus < 0
+            } else {
+                network.upstream_to[asset as usize] == upper && surplus > 0
             }
         };
-        let mut rank = precedence
-            .delta
-            .first_key_value()
-            .map(|(rank, delta)| (*rank, *delta));
-        while let Some((at, delta)) = rank {
-            let asset = network.order[at as usize];
+        precedence.pass_upstream(network, accounts, competes);
+        precedence
+    }
+
+    /// Passes the changes upstream. A detached or competing asset passes nothing on.
+    fn pass_upstream(&mut self, network: &Network, accounts: &Accounts<'_>, competes: impl Fn(u32) -> bool) {
+        // Upstreams have higher ranks, so an asset's change is complete when it is reached, and new entries are still ahead.
+        let mut next = self.delta.first_key_value();
+        while let Some((&rank, &delta)) = next {
+            let asset = network.order[rank as usize];
             let account = accounts.of(asset);
             if !account.detached && !competes(asset) {
-                let (to, from) = account.passes_on_with(delta);
-                precedence.add(network, network.upstream_to[asset as usize], to);
-                precedence.add(network, network.upstream_from[asset as usize], -from);
+                let change = account.passes_on_with(delta);
+                self.add(network, network.upstream_to[asset as usize], change.to);
+                self.add(network, network.upstream_from[asset as usize], -change.from);
             }
-            let above = precedence.delta.range((Excluded(at), Unbounded)).next();
-            rank = above.map(|(rank, delta)| (*rank, *delta));
+            next = self.delta.range((Excluded(rank), Unbounded)).next();
         }
-        precedence
     }
 
     fn add(&mut self, network: &Network, asset: u32, delta: i128) {
@@ -89,8 +98,11 @@ impl Precedence {
 
     /// Returns the seller's surplus and the buyer's deficit, less what assets above them have traded of it. Both may be negative.
     pub(crate) fn position(&self, network: &Network, accounts: &Accounts<'_>, trade: &Trade) -> Position {
-        let (seller, buyer) = (trade.seller, trade.buyer);
+        let Trade { seller, buyer, .. } = *trade;
         let surplus = |asset: u32| self.surplus(network, accounts, asset);
+
+        // An asset above the seller that has sold, and would be in deficit without the seller, has already sold that much of its energy.
+        // The same holds for purchases above the buyer.
         let sold_above = network
             .receivers(seller)
             .take_while(|asset| *asset != buyer)
@@ -101,6 +113,7 @@ impl Precedence {
             .take_while(|asset| *asset != seller)
             .map(|asset| accounts.of(asset).bought.min(surplus(asset)))
             .fold(0, i128::max);
+
         Position {
             supply: surplus(seller) - sold_above,
             demand: -surplus(buyer) - bought_above,

@@ -1,7 +1,10 @@
 //! The order in which owners serve their contracts (docs/reference/rules.md, "Turns"): energy arrives before it is resold, and demand is
 //! known before it is served. It depends on the terms and the epoch, but not on the values.
 //!
-//! Tests (a) to (c) are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.
+//! Each [`Test`] is a reason for an owner to wait for the others. The next turn goes to the owner with the least serious reasons, and among
+//! those to the best priority. Every owner gets exactly one turn, even if all have a reason to wait.
+//!
+//! The tests are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.
 
 use crate::multimap::Multimap;
 use crate::network::{Ancestors, Network, Trade};
@@ -17,12 +20,21 @@ pub(crate) struct Graph<'a> {
     pub(crate) owned: &'a Multimap,
 }
 
+/// Tests (a) to (c) of the rules, the most serious first.
+#[derive(Clone, Copy, Debug)]
+enum Test {
+    /// Counts the sellers in an owner's contracts that another remaining owner supplies unconditionally.
+    UnconditionalSupply,
+    /// Counts the sellers in its contracts that another remaining owner supplies by any contract.
+    AnySupply,
+    /// Counts the parties to its contracts that are above an outside party to another remaining owner's contract.
+    Hierarchy,
+}
+
 /// An owner's place in the queue.
 #[derive(Clone, Copy, Debug, Default)]
 struct Rank {
-    /// Test (a): sellers in its contracts that another remaining owner supplies unconditionally.
-    /// Test (b): sellers in its contracts that another remaining owner supplies by any contract.
-    /// Test (c): parties to its contracts that are above an outside party to another remaining owner's contract.
+    /// The count of each [`Test`].
     tests: [u32; 3],
     /// Its position among the owners by priority and tie-break.
     position: u32,
@@ -74,18 +86,18 @@ impl Queue {
     }
 
     /// Counts down one of an owner's tests.
-    fn relax(&mut self, owner: u32, test: usize) {
+    fn count_down(&mut self, owner: u32, test: Test) {
         let rank = &mut self.ranks[owner as usize];
-        rank.tests[test] -= 1;
-        if rank.tests[test] == 0 && !rank.done {
+        rank.tests[test as usize] -= 1;
+        if rank.tests[test as usize] == 0 && !rank.done {
             self.keys.push(Reverse(rank.key()));
         }
     }
 }
 
-/// Test (a) or (b).
+/// [`Test::UnconditionalSupply`] or [`Test::AnySupply`].
 struct SupplyTest {
-    test: usize,
+    test: Test,
     /// Per owner, the buyers in its contracts.
     buyers: Multimap,
     /// Per asset.
@@ -93,9 +105,10 @@ struct SupplyTest {
 }
 
 impl SupplyTest {
+    /// Sets this test's count in `ranks`. Only the contracts that `counts` accepts supply a seller.
     fn new(
         graph: &Graph<'_>,
-        test: usize,
+        test: Test,
         counts: impl Fn(&Trade) -> bool,
         sells_for: &Multimap,
         ranks: &mut [Rank],
@@ -106,9 +119,12 @@ impl SupplyTest {
             deliverers[buyer as usize].owners += 1;
             deliverers[buyer as usize].indexes ^= owner;
         }
+
         for (seller, owner) in sells_for.pairs() {
-            ranks[owner as usize].tests[test] += u32::from(deliverers[seller as usize].has_other_than(owner));
+            ranks[owner as usize].tests[test as usize] +=
+                u32::from(deliverers[seller as usize].has_other_than(owner));
         }
+
         SupplyTest {
             test,
             buyers,
@@ -116,17 +132,19 @@ impl SupplyTest {
         }
     }
 
+    /// Removes an owner that has had its turn, and counts down the test of those who waited only for it.
     fn remove(&mut self, owner: u32, sells_for: &Multimap, queue: &mut Queue) {
         for buyer in self.buyers.of(owner) {
             let after = &mut self.deliverers[*buyer as usize];
             let before = *after;
             after.owners -= 1;
             after.indexes ^= owner;
+
             // The result can change only when fewer than two deliverers remain.
             if after.owners < 2 {
                 for supplied in sells_for.of(*buyer) {
                     if before.has_other_than(*supplied) && !after.has_other_than(*supplied) {
-                        queue.relax(*supplied, self.test);
+                        queue.count_down(*supplied, self.test);
                     }
                 }
             }
@@ -134,8 +152,8 @@ impl SupplyTest {
     }
 }
 
-/// Test (c). It holds for one of an owner's parties exactly if more parties are below it than the owner's own, all of which count
-/// as parties until the owner's turn.
+/// [`Test::Hierarchy`]. It holds for one of an owner's parties exactly if more parties are below it than the owner's own, all of
+/// which count as parties until the owner's turn.
 struct HierarchyTest {
     /// Per owner, itself and its partners.
     parties_of: Multimap,
@@ -143,23 +161,35 @@ struct HierarchyTest {
     parties: Vec<u32>,
     /// Per asset, the number of parties below it.
     below: Vec<u32>,
-    /// Per asset, (number of the owner's own parties below it, owner) for the owners that have it as a party, ascending.
-    watched: Vec<Vec<(u32, u32)>>,
+    /// Per asset, the owners that wait because of it, ascending.
+    watched: Vec<Vec<Watcher>>,
     above: Ancestors,
 }
 
-impl HierarchyTest {
-    const TEST: usize = 2;
+/// An owner that waits until only its own parties are left below one of its parties.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Watcher {
+    /// The number of its own parties below that one.
+    own_below: u32,
+    owner: u32,
+}
 
+impl HierarchyTest {
     /// Returns `None` if no party has assets below it, so that the test never holds.
     fn new(graph: &Graph<'_>, ranks: &mut [Rank]) -> Option<HierarchyTest> {
         if graph.trades.iter().all(|trade| trade.between_leaves) {
             return None;
         }
+
         let count = ranks.len();
         let parties_of = per_owner(graph, |trade| [trade.seller, trade.buyer]);
-        let (mut parties, mut below, mut own_below) = (vec![0; count], vec![0; count], vec![0; count]);
-        let (mut watched, mut above) = (vec![Vec::new(); count], Ancestors::new(count));
+        let mut parties = vec![0; count];
+        let mut below = vec![0; count];
+        let mut watched = vec![Vec::new(); count];
+        let mut above = Ancestors::new(count);
+
+        // Per asset, the current owner's parties below it.
+        let mut own_below = vec![0; count];
         for owner in parties_of.keys() {
             let own = parties_of.of(owner);
             for party in own {
@@ -170,22 +200,31 @@ impl HierarchyTest {
                     below[*upper as usize] += u32::from(is_new);
                 }
             }
+
             for party in own.iter().filter(|party| !graph.is_leaf[**party as usize]) {
-                watched[*party as usize].push((own_below[*party as usize], owner));
+                watched[*party as usize].push(Watcher {
+                    own_below: own_below[*party as usize],
+                    owner,
+                });
             }
+
+            // Reset only what this owner has touched, so that the cost doesn't grow with the network's size.
             for party in own {
                 for upper in above.of(graph.upstreams, *party) {
                     own_below[*upper as usize] = 0;
                 }
             }
         }
+
+        // `below` is complete only now, so only now is it known who has to wait.
         for (below, watched) in below.iter().zip(&mut watched) {
-            watched.retain(|(own, _)| own < below);
+            watched.retain(|watcher| watcher.own_below < *below);
             watched.sort_unstable();
-            for (_, owner) in watched {
-                ranks[*owner as usize].tests[Self::TEST] += 1;
+            for watcher in watched {
+                ranks[watcher.owner as usize].tests[Test::Hierarchy as usize] += 1;
             }
         }
+
         Some(HierarchyTest {
             parties_of,
             parties,
@@ -195,18 +234,20 @@ impl HierarchyTest {
         })
     }
 
+    /// Removes an owner that has had its turn. An asset stops counting as a party when its last owner is removed.
     fn remove(&mut self, owner: u32, graph: &Graph<'_>, queue: &mut Queue) {
         for party in self.parties_of.of(owner) {
             self.parties[*party as usize] -= 1;
             if self.parties[*party as usize] > 0 {
                 continue;
             }
+
             for upper in self.above.of(graph.upstreams, *party) {
                 let below = &mut self.below[*upper as usize];
                 *below -= 1;
-                while let Some((_, watcher)) = self.watched[*upper as usize].pop_if(|(own, _)| *own >= *below)
-                {
-                    queue.relax(watcher, Self::TEST);
+                let watched = &mut self.watched[*upper as usize];
+                while let Some(watcher) = watched.pop_if(|watcher| watcher.own_below >= *below) {
+                    queue.count_down(watcher.owner, Test::Hierarchy);
                 }
             }
         }
@@ -224,21 +265,29 @@ pub(crate) fn turn_order(network: &Network, epoch: u64) -> Vec<u32> {
     order_owners(&graph, by_priority(network, epoch))
 }
 
-/// Orders the owners by tests (a) to (c), and then as in `by_position`.
+/// Orders the owners by the [tests](Test), and then as in `by_position`.
 pub(crate) fn order_owners(graph: &Graph<'_>, by_position: Vec<u32>) -> Vec<u32> {
     let count = graph.is_leaf.len();
     let mut ranks = vec![Rank::default(); count];
     for (owner, position) in by_position.iter().zip(0..) {
         ranks[*owner as usize].position = position;
     }
+
     // Per asset, the owners of contracts in which it is the seller.
     let sellers = per_owner(graph, |trade| [trade.seller]);
     let sells_for = Multimap::new(count, sellers.pairs().map(|(owner, seller)| (seller, owner)));
     let mut supply = [
-        SupplyTest::new(graph, 0, is_unconditional, &sells_for, &mut ranks),
-        SupplyTest::new(graph, 1, |_| true, &sells_for, &mut ranks),
+        SupplyTest::new(
+            graph,
+            Test::UnconditionalSupply,
+            is_unconditional,
+            &sells_for,
+            &mut ranks,
+        ),
+        SupplyTest::new(graph, Test::AnySupply, |_| true, &sells_for, &mut ranks),
     ];
     let mut hierarchy = HierarchyTest::new(graph, &mut ranks);
+
     let keys = by_position
         .iter()
         .map(|owner| Reverse(ranks[*owner as usize].key()));
@@ -247,6 +296,7 @@ pub(crate) fn order_owners(graph: &Graph<'_>, by_position: Vec<u32>) -> Vec<u32>
         ranks,
         by_position,
     };
+
     let mut order = Vec::with_capacity(queue.by_position.len());
     while order.len() < queue.by_position.len()
         && let Some(owner) = queue.pop()
@@ -259,6 +309,8 @@ pub(crate) fn order_owners(graph: &Graph<'_>, by_position: Vec<u32>) -> Vec<u32>
             test.remove(owner, graph, &mut queue);
         }
     }
+
+    debug_assert_eq!(order.len(), queue.by_position.len(), "every owner has a turn");
     order
 }
 
@@ -271,6 +323,7 @@ fn by_priority(network: &Network, epoch: u64) -> Vec<u32> {
         let (priority, age) = best.unwrap_or_default();
         (priority, tie_break(epoch, age), owner)
     };
+
     let mut owners: Vec<(i64, u64, u32)> = network.owned.keys().map(key).collect();
     owners.sort_unstable();
     owners.into_iter().map(|(.., owner)| owner).collect()
@@ -278,6 +331,7 @@ fn by_priority(network: &Network, epoch: u64) -> Vec<u32> {
 
 /// Maps each owner to the distinct assets that `assets` returns for its contracts.
 fn per_owner<I: IntoIterator<Item = u32>>(graph: &Graph<'_>, assets: impl Fn(&Trade) -> I) -> Multimap {
+    // The pairs are grouped by owner, so remembering each asset's last owner is enough to drop repetitions.
     let mut last_owner = vec![ROOT; graph.is_leaf.len()];
     let mut pairs = Vec::with_capacity(graph.trades.len());
     for (owner, index) in graph.owned.pairs() {
@@ -290,6 +344,7 @@ fn per_owner<I: IntoIterator<Item = u32>>(graph: &Graph<'_>, assets: impl Fn(&Tr
     Multimap::new(last_owner.len(), pairs.into_iter())
 }
 
+/// Whether the contract can deliver regardless of the buyer's demand.
 fn is_unconditional(trade: &Trade) -> bool {
     trade.is_firm() || trade.is_as_available_sale()
 }

@@ -60,6 +60,22 @@ pub struct Contract {
     pub price: i64,
 }
 
+impl Contract {
+    pub(crate) fn seller(&self) -> u32 {
+        match self.direction {
+            Direction::To => self.owner,
+            Direction::From => self.partner,
+        }
+    }
+
+    pub(crate) fn buyer(&self) -> u32 {
+        match self.direction {
+            Direction::To => self.partner,
+            Direction::From => self.owner,
+        }
+    }
+}
+
 /// An epoch's upstream relation and valid contracts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Terms {
@@ -82,6 +98,13 @@ pub struct Values {
     pub used: Vec<Flow>,
     /// Per contract, the most it may deliver; ≥ 0.
     pub caps: Vec<i64>,
+}
+
+impl Values {
+    /// Whether there is exactly one value for each of this many assets and contracts.
+    pub(crate) fn has_lengths(&self, assets: usize, contracts: usize) -> bool {
+        self.made.len() == assets && self.used.len() == assets && self.caps.len() == contracts
+    }
 }
 
 /// Why a contract delivers nothing.

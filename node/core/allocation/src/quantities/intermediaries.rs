@@ -1,11 +1,32 @@
-//! The steps that follow a priority's direct trades. They concern only *intermediaries*: assets with non-firm purchases and sales.
+//! Steps 2 to 4 of a [priority](super). They concern only *intermediaries*: assets with non-firm purchases and sales.
+//!
+//! A contract is *open* once its priority has been reached. From then on, these steps may serve it again at every later priority.
 
 use std::collections::BTreeSet;
 
-use super::market::{Market, Relation, Side};
+use super::market::{FixedParts, Market, Relation, Side};
 use super::open_contracts::{ANY, List, OpenContracts};
 use super::resale::{Trader, resell};
-use crate::network::Network;
+
+/// Whether an asset has non-firm sales and purchases.
+#[derive(Clone, Copy, Default)]
+struct Activity {
+    sells: bool,
+    buys: bool,
+}
+
+impl Activity {
+    fn is_intermediary(self) -> bool {
+        self.sells && self.buys
+    }
+}
+
+/// An intermediary's place in the top-down order: nearest to the root first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    depth: u32,
+    number: u32,
+}
 
 struct Intermediary {
     trader: Trader,
@@ -29,20 +50,26 @@ impl Intermediaries {
     /// Returns `None` if there are none. `ranked` are the contracts by priority and age.
     pub(super) fn new(market: &Market<'_, '_>, ranked: &[u32]) -> Option<Self> {
         let network = market.network;
-        let mut sides = vec![[false; 2]; network.order.len()];
+        let mut activities = vec![Activity::default(); network.order.len()];
         for trade in network.trades.iter().filter(|trade| !trade.is_firm()) {
-            for side in Side::BOTH {
-                sides[side.asset(trade) as usize][side as usize] = true;
-            }
+            activities[trade.seller as usize].sells = true;
+            activities[trade.buyer as usize].buys = true;
         }
-        let count = sides.iter().filter(|sides| **sides == [true; 2]).count();
+        let count = activities
+            .iter()
+            .filter(|activity| activity.is_intermediary())
+            .count();
         if count == 0 {
             return None;
         }
-        let (mut all, mut numbers, depths) = (Vec::new(), vec![None; sides.len()], depths(network));
+
+        // Number each intermediary at its first sale.
+        let mut all = Vec::new();
+        let mut numbers = vec![None; activities.len()];
+        let depths = network.depths();
         for trade in ranked.iter().map(|contract| market.trade(*contract)) {
             let seller = trade.seller as usize;
-            if !trade.is_firm() && sides[seller] == [true; 2] && numbers[seller].is_none() {
+            if !trade.is_firm() && activities[seller].is_intermediary() && numbers[seller].is_none() {
                 let number = u32::try_from(all.len()).unwrap_or(u32::MAX);
                 numbers[seller] = Some(number);
                 all.push(Intermediary {
@@ -56,17 +83,46 @@ impl Intermediaries {
                 break;
             }
         }
+        debug_assert_eq!(all.len(), count, "every intermediary has a first sale");
+
         let open = OpenContracts::new(market, ranked, &numbers, count);
         Some(Intermediaries { all, numbers, open })
     }
 
     /// Opens a priority's contracts after their direct trades, and runs steps 2 to 4.
     pub(super) fn serve(&mut self, market: &mut Market<'_, '_>, contracts: &[u32]) {
+        let mut resellers = self.open_contracts(market, contracts);
+        // Only this priority's contracts have changed so far, and they have just been indexed.
+        market.changed.clear();
+
+        // Step 2. Whoever still has a surplus afterwards may supply its customers' resale.
+        for number in self.serve_top_down(market, List::Sales) {
+            let supplied = &self.all[number as usize];
+            if market.surplus(supplied.trader.asset) > 0 {
+                resellers.extend(&supplied.customers);
+            }
+        }
+
+        // Step 3.
+        for number in resellers {
+            resell(market, &mut self.open, &self.all[number as usize].trader);
+        }
+
+        // Step 4 comes last, because it depends on what the groups have sold in the others.
+        if market.network.has_upper {
+            self.serve_top_down(market, List::MemberPurchases);
+        }
+    }
+
+    /// Opens contracts, and returns the intermediaries among their parties.
+    fn open_contracts(&mut self, market: &Market<'_, '_>, contracts: &[u32]) -> BTreeSet<u32> {
         let mut parties = BTreeSet::new();
         for &contract in contracts {
             self.open.insert(market, contract);
+
             let trade = market.trade(contract);
-            let [seller, buyer] = Side::BOTH.map(|side| self.numbers[side.asset(trade) as usize]);
+            let seller = self.numbers[trade.seller as usize];
+            let buyer = self.numbers[trade.buyer as usize];
             if let Some(number) = seller {
                 let seller = &mut self.all[number as usize];
                 seller.sells_vertically |= trade.upper.is_some();
@@ -78,78 +134,82 @@ impl Intermediaries {
                 parties.insert(number);
             }
         }
-        market.changed.clear();
-        for number in self.sweep(market, List::Sales) {
-            let supplied = &self.all[number as usize];
-            if market.surplus(supplied.trader.asset) > 0 {
-                parties.extend(&supplied.customers);
-            }
-        }
-        for number in parties {
-            resell(market, &mut self.open, &self.all[number as usize].trader);
-        }
-        if market.network.has_upper {
-            self.sweep(market, List::MemberPurchases);
-        }
+        parties
     }
 
     /// From the top down, serves again the sales of those who have bought at this priority (step 2), or the purchases from members of
     /// those who have sold to others (step 4). Returns who had a turn.
-    fn sweep(&mut self, market: &mut Market<'_, '_>, list: List) -> Vec<u32> {
-        let (mut due, mut done) = (BTreeSet::new(), Vec::new());
-        let (mut seen, mut current) = (0, None);
+    fn serve_top_down(&mut self, market: &mut Market<'_, '_>, list: List) -> Vec<u32> {
+        let mut due = BTreeSet::new();
+        let mut served = Vec::new();
+        let mut bookings_seen = 0;
+        let mut previous: Option<Place> = None;
+
         loop {
-            for &(contract, _) in &market.bookings[seen..] {
-                let side = match list {
-                    List::Sales => Side::Buyer,
-                    _ if market.relation(contract, Side::Seller) == Relation::Member => continue,
-                    _ => Side::Seller,
-                };
-                let number = self.numbers[side.asset(market.trade(contract)) as usize];
-                let place = number.map(|number| (self.all[number as usize].depth, number));
-                due.extend(place.filter(|_| place > current));
+            // A turn's bookings can make others due. Only later places count, so nobody has two turns and the loop ends.
+            for booking in &market.bookings[bookings_seen..] {
+                if let Some(place) = self.made_due_by(market, booking.contract, list)
+                    && previous.is_none_or(|previous| place > previous)
+                {
+                    due.insert(place);
+                }
             }
-            (seen, current) = (market.bookings.len(), due.pop_first());
-            let Some((_, number)) = current else { return done };
-            self.serve_again(market, number, list);
-            done.push(number);
+            bookings_seen = market.bookings.len();
+
+            let Some(place) = due.pop_first() else {
+                return served;
+            };
+            self.serve_again(market, place.number, list);
+            served.push(place.number);
+            previous = Some(place);
         }
     }
 
+    /// Returns the intermediary that has reason to serve its `list` again after a delivery under this contract.
+    fn made_due_by(&self, market: &Market<'_, '_>, contract: u32, list: List) -> Option<Place> {
+        let trade = market.trade(contract);
+        let asset = if list == List::Sales {
+            trade.buyer
+        } else if market.relation(contract, Side::Seller) != Relation::Member {
+            trade.seller
+        } else {
+            return None;
+        };
+
+        let number = self.numbers[asset as usize]?;
+        let depth = self.all[number as usize].depth;
+        Some(Place { depth, number })
+    }
+
+    /// Serves the unmet contracts in one of an intermediary's lists, in order.
     fn serve_again(&mut self, market: &mut Market<'_, '_>, number: u32, list: List) {
         let intermediary = &self.all[number as usize];
         let mut cursor = self.open.cursor(number, list);
         let side = cursor.side;
+        let is_with_member =
+            |market: &Market<'_, '_>, contract: u32| market.relation(contract, side) == Relation::Member;
+
         while let Some(contract) = self.open.next(market, &mut cursor, ANY) {
             if market.available(contract, side) == 0 {
-                if market.relation(contract, side) == Relation::Member
+                // Supply differs between contracts, so a later one may still have some. The rules stop at a member, though, and
+                // without vertical sales no contract has more than the surplus.
+                if is_with_member(market, contract)
                     || (!intermediary.sells_vertically && market.surplus(intermediary.trader.asset) <= 0)
                 {
                     return;
                 }
-            } else if let Some(pool) = market.pool(contract, side) {
+                continue;
+            }
+
+            if let Some(pool) = market.pool(contract, side) {
                 self.open.skip_pool(&mut cursor, &pool);
-                market.serve_pool(
-                    &pool,
-                    |market, contract| {
-                        list == List::Sales || market.relation(contract, side) == Relation::Member
-                    },
-                    true,
-                );
+                let is_eligible = |market: &Market<'_, '_>, contract: u32| {
+                    list == List::Sales || is_with_member(market, contract)
+                };
+                market.serve_pool(&pool, is_eligible, FixedParts::Keep);
             } else {
                 market.deliver_matched(contract, market.room(contract));
             }
         }
     }
-}
-
-fn depths(network: &Network) -> Vec<u32> {
-    let mut depths = vec![0; network.order.len()];
-    for asset in network.order.iter().rev().map(|asset| *asset as usize) {
-        let [from, to] = network
-            .upstreams()
-            .map(|column| depths.get(column[asset] as usize).copied().unwrap_or(0));
-        depths[asset] = 1 + from.max(to);
-    }
-    depths
 }

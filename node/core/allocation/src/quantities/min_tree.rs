@@ -20,10 +20,12 @@ impl MinTree {
         }
     }
 
+    /// Sets a key, and updates the minimums above it as far as they change.
     pub(super) fn set(&mut self, position: usize, mut key: i128) {
         let mut node = self.leaves + position;
         while node > 0 && self.nodes[node] != key {
             self.nodes[node] = key;
+            // `node ^ 1` is the node's sibling.
             key = key.min(self.nodes[node ^ 1]);
             node /= 2;
         }
@@ -31,6 +33,7 @@ impl MinTree {
 
     pub(super) fn first_at_most(&self, range: Range<usize>, bound: i128) -> Option<usize> {
         let mut node = self.cover(range).find(|node| self.nodes[*node] <= bound)?;
+        // Descend to the left child if it has such a key, and otherwise to the right one.
         while node < self.leaves {
             node = 2 * node + usize::from(self.nodes[2 * node] > bound);
         }
@@ -47,6 +50,7 @@ impl MinTree {
     fn cover(&self, mut range: Range<usize>) -> impl Iterator<Item = usize> {
         std::iter::from_fn(move || {
             let leaf = self.leaves + range.start;
+            // Take the highest node that starts at this leaf and ends within the range.
             let height = range.len().checked_ilog2()?.min(leaf.trailing_zeros());
             range.start += 1 << height;
             Some(leaf >> height)

@@ -1,5 +1,14 @@
-//! The quantities of rules 3 (docs/reference/rules.md, "Quantities"). Priorities are served one after another, over all owners, and a later one
-//! never reduces a delivery.
+//! The energy that each contract delivers from rules 3 on (docs/reference/rules.md, "Quantities").
+//!
+//! Priorities are served one after another, lowest number first, over all owners. Each has four steps:
+//!
+//! 1. *Direct trades*: each of its contracts or pools takes what it can of the supply that is left ([`Market::serve_directly`]).
+//! 2. *Passing on*: whoever has just bought serves its sales again.
+//! 3. *Resale*: a trader buys what it can sell at once.
+//! 4. *Buying from members*: a group buys the energy of its members that it has sold.
+//!
+//! Steps 2 to 4 ([`Intermediaries::serve`]) happen only if some asset both buys and sells. No step reduces what an earlier one
+//! delivered, so a worse priority gets only what the better ones have left. Firm contracts are booked in full beforehand.
 
 mod intermediaries;
 mod market;
@@ -9,11 +18,18 @@ mod resale;
 mod turns;
 
 use crate::accounts::Accounts;
-use crate::network::Network;
+use crate::network::{Network, Trade};
 use crate::types::Values;
 use intermediaries::Intermediaries;
 use market::Market;
 use turns::Turns;
+
+/// A contract with the terms that place it in the merit order.
+struct Ranked {
+    priority: i64,
+    age: u64,
+    contract: u32,
+}
 
 /// Returns the energy of each non-firm contract, or else an amount that its `load_min` refused. `accounts` must be new, and
 /// `all_turns` is the turn order over all contracts.
@@ -23,22 +39,20 @@ pub(crate) fn quantities<'a>(
     accounts: &mut Accounts<'a>,
     all_turns: &[u32],
 ) -> Vec<i64> {
-    let ranks = network
-        .trades
-        .iter()
-        .zip(0..)
-        .map(|(trade, contract)| (trade.terms.priority, trade.terms.age, contract));
-    let mut ranks: Vec<(i64, u64, u32)> = ranks.collect();
-    ranks.sort_by_key(|(priority, age, _)| (*priority, *age));
-    let ranked: Vec<u32> = ranks.iter().map(|(.., contract)| *contract).collect();
+    let ranks = by_priority_and_age(network);
+    let ranked: Vec<u32> = ranks.iter().map(|rank| rank.contract).collect();
 
     let mut market = Market::new(network, values, accounts);
     let mut intermediaries = Intermediaries::new(&market, &ranked);
     let mut turns = Turns::new(network, values.epoch, all_turns);
+
     let mut start = 0;
-    for level in ranks.chunk_by(|a, b| a.0 == b.0) {
-        let contracts = turns.serving_order(&ranked[start..start + level.len()]);
-        start += level.len();
+    for same_priority in ranks.chunk_by(|a, b| a.priority == b.priority) {
+        let end = start + same_priority.len();
+        let contracts = turns.serving_order(&ranked[start..end]);
+        start = end;
+
+        // Direct trades come first, so that at equal priority use goes before resale.
         market.begin_priority();
         for contract in &contracts {
             market.serve_directly(*contract);
@@ -48,4 +62,16 @@ pub(crate) fn quantities<'a>(
         }
     }
     market.into_quantities()
+}
+
+/// Returns all contracts, whoever owns them: lowest priority number first, then oldest first.
+fn by_priority_and_age(network: &Network) -> Vec<Ranked> {
+    let rank = |(trade, contract): (&Trade, u32)| Ranked {
+        priority: trade.terms.priority,
+        age: trade.terms.age,
+        contract,
+    };
+    let mut ranks: Vec<Ranked> = network.trades.iter().zip(0..).map(rank).collect();
+    ranks.sort_by_key(|rank| (rank.priority, rank.age));
+    ranks
 }

@@ -1,6 +1,8 @@
 //! Finds an intermediary's next *unmet* contract without scanning the others.
 //!
-//! A contract that turns out to be met leaves the index. It returns when its own state changes, or that of its other side.
+//! A contract is unmet if it has room, and its other side could trade more ([`Market::is_unmet`]). The index holds every open contract
+//! that is unmet, and possibly others. One that turns out to be met leaves it, and returns when its own state changes, or that of its
+//! other side.
 
 use std::ops::Range;
 
@@ -10,6 +12,7 @@ use crate::multimap::Multimap;
 
 /// The bound that admits every contract. It is the key of those that take no part in resale.
 pub(super) const ANY: i128 = ABSENT - 1;
+/// Stands for no position.
 const NONE: u32 = u32::MAX;
 
 /// An intermediary's lists of contracts. Each is sorted by priority and age, with its own pools at their first contracts.
@@ -22,7 +25,25 @@ pub(super) enum List {
     MemberPurchases,
 }
 
+/// The number of lists per intermediary.
 const LISTS: u32 = 3;
+
+impl List {
+    /// Returns the list in which this side keeps a contract. Purchases from above are in none, because no step serves them again.
+    fn of(market: &Market<'_, '_>, contract: u32, side: Side) -> Option<List> {
+        match (side, market.relation(contract, side)) {
+            (Side::Seller, _) => Some(List::Sales),
+            (Side::Buyer, Relation::Outside) => Some(List::OutsidePurchases),
+            (Side::Buyer, Relation::Member) => Some(List::MemberPurchases),
+            (Side::Buyer, Relation::Above) => None,
+        }
+    }
+
+    /// Returns the number of an intermediary's list among the lists of all.
+    fn number(self, intermediary: u32) -> u32 {
+        intermediary * LISTS + self as u32
+    }
+}
 
 /// The part of a list that is still to be visited.
 #[derive(Clone, Debug)]
@@ -40,8 +61,11 @@ struct Slot {
 }
 
 pub(super) struct OpenContracts {
+    /// All intermediaries' lists, end to end. A *position* is an index into them.
     lists: Multimap,
+    /// The index: per position, the contract's key, or [`ABSENT`].
     keys: MinTree,
+    /// Per position.
     slots: Vec<Slot>,
     /// Per contract and side, its position in `lists`, or [`NONE`].
     positions: Vec<[u32; 2]>,
@@ -57,31 +81,10 @@ impl OpenContracts {
         numbers: &[Option<u32>],
         count: usize,
     ) -> Self {
-        let mut entries = Vec::new();
-        for &contract in ranked {
-            let trade = market.trade(contract);
-            for side in Side::BOTH {
-                let Some(number) = numbers[side.asset(trade) as usize].filter(|_| !trade.is_firm()) else {
-                    continue;
-                };
-                let entry = |contract: &u32| {
-                    let list = match (side, market.relation(*contract, side)) {
-                        (Side::Seller, _) => List::Sales,
-                        (Side::Buyer, Relation::Outside) => List::OutsidePurchases,
-                        (Side::Buyer, Relation::Member) => List::MemberPurchases,
-                        (Side::Buyer, Relation::Above) => return None,
-                    };
-                    Some((number * LISTS + list as u32, *contract))
-                };
-                match market.pool(contract, side) {
-                    Some(pool) if pool[0] == contract => entries.extend(pool.iter().filter_map(entry)),
-                    Some(_) => {}
-                    None => entries.extend(entry(&contract)),
-                }
-            }
-        }
+        let entries = list_entries(market, ranked, numbers);
         let length = entries.len();
         let lists = Multimap::new(count * LISTS as usize, entries.into_iter());
+
         let mut positions = vec![[NONE; 2]; ranked.len()];
         for ((list, contract), position) in lists.pairs().zip(0..) {
             let side = if list % LISTS == List::Sales as u32 {
@@ -91,6 +94,7 @@ impl OpenContracts {
             };
             positions[contract as usize][side as usize] = position;
         }
+
         OpenContracts {
             lists,
             keys: MinTree::new(length),
@@ -104,19 +108,25 @@ impl OpenContracts {
     pub(super) fn insert(&mut self, market: &Market<'_, '_>, contract: u32) {
         for side in Side::BOTH {
             let position = self.positions[contract as usize][side as usize] as usize;
-            if let Some(slot) = self.slots.get_mut(position)
-                && !std::mem::replace(&mut slot.is_indexed, true)
-            {
-                let price = i128::from(market.trade(contract).terms.price);
-                let key = match market.relation(contract, side) {
-                    Relation::Outside => side.pick(-price, price),
-                    Relation::Member | Relation::Above => ANY,
-                };
-                self.keys.set(position, key);
+            // A side that has the contract in no list has the position `NONE`, and thus no slot.
+            let Some(slot) = self.slots.get_mut(position) else {
+                continue;
+            };
+            if slot.is_indexed {
+                continue;
             }
+            slot.is_indexed = true;
+
+            let price = i128::from(market.trade(contract).terms.price);
+            let key = match market.relation(contract, side) {
+                Relation::Outside => side.pick(-price, price),
+                Relation::Member | Relation::Above => ANY,
+            };
+            self.keys.set(position, key);
         }
     }
 
+    /// Returns a cursor at the start of an intermediary's list.
     pub(super) fn cursor(&self, intermediary: u32, list: List) -> Cursor {
         Cursor {
             side: if list == List::Sales {
@@ -124,7 +134,7 @@ impl OpenContracts {
             } else {
                 Side::Buyer
             },
-            rest: self.lists.range(intermediary * LISTS + list as u32),
+            rest: self.lists.range(list.number(intermediary)),
         }
     }
 
@@ -136,6 +146,7 @@ impl OpenContracts {
         bound: i128,
     ) -> Option<u32> {
         self.refresh(market);
+
         let side = cursor.side;
         loop {
             let position = self.keys.first_at_most(cursor.rest.clone(), bound)?;
@@ -144,17 +155,27 @@ impl OpenContracts {
             if market.is_unmet(contract, side) {
                 return Some(contract);
             }
+
+            // If it has room, only its other side holds it back, so it must return when that side changes.
             if market.room_for(contract, side) >= market.minimum(contract) {
-                let other = side.other().asset(market.trade(contract));
-                let first = &mut self.waiting[other as usize][side as usize];
-                let own = self.positions[contract as usize][side as usize];
-                self.slots[position]
-                    .next_waiting
-                    .get_or_insert_with(|| std::mem::replace(first, own));
+                self.wait_for_other_side(market, contract, side);
             }
             self.slots[position].is_indexed = false;
             self.keys.set(position, ABSENT);
             cursor.rest.start += 1;
+        }
+    }
+
+    /// Puts a contract at the head of the linked list of those that wait for its other side, unless it is waiting already.
+    fn wait_for_other_side(&mut self, market: &Market<'_, '_>, contract: u32, side: Side) {
+        let other = side.other().asset(market.trade(contract));
+        let head = &mut self.waiting[other as usize][side as usize];
+        let position = self.positions[contract as usize][side as usize];
+
+        let slot = &mut self.slots[position as usize];
+        if slot.next_waiting.is_none() {
+            slot.next_waiting = Some(*head);
+            *head = position;
         }
     }
 
@@ -190,10 +211,13 @@ impl OpenContracts {
         while let Some(contract) = market.changed.pop() {
             self.insert(market, contract);
         }
+
         while let Some(asset) = market.pop_changed_asset() {
             if self.waiting[asset as usize] == [NONE; 2] {
                 continue;
             }
+
+            // A surplus wakes the purchases from this asset, and a deficit the sales to it.
             let side = match market.surplus(asset) {
                 0 => continue,
                 1.. => Side::Buyer,
@@ -206,4 +230,33 @@ impl OpenContracts {
             }
         }
     }
+}
+
+/// Returns the pairs of a list's number and a contract in it, in the order that each list must have.
+fn list_entries(market: &Market<'_, '_>, ranked: &[u32], numbers: &[Option<u32>]) -> Vec<(u32, u32)> {
+    let mut entries = Vec::new();
+    for &contract in ranked {
+        let trade = market.trade(contract);
+        if trade.is_firm() {
+            continue;
+        }
+
+        for side in Side::BOTH {
+            let Some(intermediary) = numbers[side.asset(trade) as usize] else {
+                continue;
+            };
+            let entry = |contract: &u32| {
+                let list = List::of(market, *contract, side)?;
+                Some((list.number(intermediary), *contract))
+            };
+
+            // A pool of its own is listed as a whole, at its first contract.
+            match market.pool(contract, side) {
+                Some(pool) if pool[0] == contract => entries.extend(pool.iter().filter_map(entry)),
+                Some(_) => {}
+                None => entries.extend(entry(&contract)),
+            }
+        }
+    }
+    entries
 }
