@@ -29,17 +29,20 @@ impl Ledger {
                 figure: "notice".to_owned(),
             });
         }
+
         let signer = &proposal.signer;
         let by_owner =
             self.access.is_unrestricted(signer) || self.access.holds(signer, Role::Operator, &terms.asset);
         let offered_to = if by_owner { &terms.partner } else { &terms.asset };
         // A proposal must not create an asset in somebody else's scope.
         self.assets.known(offered_to)?;
+
         let dated = Terms {
             valid_from: terms.valid_from.or(Some(self.epoch_after(0))),
             ..terms.clone()
         };
         let outcome = self.add_contract(work, &dated, Status::Proposed, priority)?;
+
         let agreement = Agreement {
             notice,
             offered_to: offered_to.clone(),
@@ -49,8 +52,10 @@ impl Ledger {
         self.access
             .agreements
             .insert(terms.id.clone(), Arc::new(agreement));
+
         if self.has_safeguards() {
-            let (now, open) = (self.now, &mut self.safeguards.proposals);
+            let now = self.now;
+            let open = &mut self.safeguards.proposals;
             open.retain(|_, expires| *expires >= now);
             open.insert(terms.id.clone(), now.plus(PENDING_MS));
         }
@@ -105,6 +110,7 @@ impl Ledger {
             let side = self.assets.id(self.proposing_side(self.contracts.named(id)?)?);
             Some(self.access.is_unrestricted(key) || self.access.holds(key, Role::Operator, side))
         };
+
         let mut open = self.safeguards.proposals.clone();
         open.retain(|id, _| is_backed(id) == Some(true));
         self.safeguards.proposals = open;
@@ -128,17 +134,16 @@ impl Ledger {
                 status: contract.status,
             });
         }
+
         let agreement = self.access.agreement(id);
-        if contract
-            .terms
-            .digest(agreement.map_or(0, |agreement| agreement.notice))
-            != *digest
-        {
+        let notice = agreement.map_or(0, |agreement| agreement.notice);
+        if contract.terms.digest(notice) != *digest {
             return Err(Refusal::TermsDiffer { contract: id.clone() });
         }
         if self.has_lapsed(id) {
             return Err(Refusal::ProposalLapsed { contract: id.clone() });
         }
+
         let first = contract.terms.valid_from.unwrap_or_default();
         let undated = agreement.is_some_and(|agreement| !agreement.is_dated());
         // A proposal without a start date doesn't apply to the epochs before its confirmation.
@@ -161,6 +166,7 @@ impl Ledger {
     ) -> Result<Outcome, Refusal> {
         let (_, valid_from) = self.check_confirmation(id, digest)?;
         let outcome = self.change_contract(work, id, Change::Confirm, deferred_until.or(Some(valid_from)))?;
+
         self.safeguards.proposals.remove(id);
         if let Some(agreement) = self.access.agreements.get_mut(id) {
             Arc::make_mut(agreement).confirmation = Some(confirmation.clone());

@@ -9,6 +9,7 @@ use crate::state::ledger::Ledger;
 use crate::state::safeguards::Allowances;
 
 impl Ledger {
+    /// Records allowances. Each replaces the earlier ones of its meter that it overlaps.
     pub(crate) fn allow_values(&mut self, allowances: &[Allowance]) -> Result<(), Refusal> {
         if allowances
             .iter()
@@ -18,8 +19,11 @@ impl Ledger {
                 figure: "allowances".to_owned(),
             });
         }
-        let (now, all) = (self.now, &mut self.safeguards.allowances);
+
+        let now = self.now;
+        let all = &mut self.safeguards.allowances;
         all.retain(|_, (_, expires)| *expires >= now);
+
         for new in allowances {
             // A meter's allowances never overlap, so each total has at most one.
             let earlier = (new.meter.clone(), Epoch::default())..=(new.meter.clone(), new.last);
@@ -37,6 +41,7 @@ impl Ledger {
     pub(crate) fn allowances_after(&self, totals: &[Settlement]) -> Option<Allowances> {
         let mut left = Allowances::new();
         for total in totals {
+            // Only the last allowance that begins at or before the total can cover it.
             let mut earlier = self
                 .safeguards
                 .allowances
@@ -46,18 +51,21 @@ impl Ledger {
             if !is_within || *expires < self.now || total.co2eq != GramsCo2::ZERO {
                 return None;
             }
+
             let (allowance, _) = left.entry(key.clone()).or_insert_with(|| found.clone());
             allowance.spend(total.consumption.get())?;
         }
         Some(left)
     }
 
+    /// Deducts these totals from their allowances if all are covered, and drops the allowances that are used up.
     pub(crate) fn spend_allowances(&mut self, totals: &[Settlement]) {
-        for (key, left) in self.allowances_after(totals).into_iter().flatten() {
-            match left.0.count {
-                0 => self.safeguards.allowances.remove(&key),
-                _ => self.safeguards.allowances.insert(key, left),
-            };
+        for (key, (left, expires)) in self.allowances_after(totals).into_iter().flatten() {
+            if left.count == 0 {
+                self.safeguards.allowances.remove(&key);
+            } else {
+                self.safeguards.allowances.insert(key, (left, expires));
+            }
         }
     }
 }

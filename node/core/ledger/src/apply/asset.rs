@@ -1,4 +1,4 @@
-//! Creates and updates assets and their balancing rules.
+//! Creates and updates assets and their balancing rules. No accepted rule makes an asset its own upstream, in any epoch.
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::log::event::Event;
@@ -25,12 +25,14 @@ impl Ledger {
         if let Some(rule) = rule {
             self.assets.check_rule(id, rule, valid_from)?;
         }
+
         let mut merged = known
             .map(|handle| self.assets.get(handle).asset.metadata.clone())
             .unwrap_or_default();
         merged.extend(metadata.iter().map(|(name, value)| (name.clone(), value.clone())));
         check_metadata(&merged, kind)?;
 
+        // Only now may the asset be created, because a refusal must leave nothing behind.
         let handle = self.named(work, id);
         let asset = &mut self.assets.get_mut(handle).asset;
         asset.metadata = merged;
@@ -40,7 +42,9 @@ impl Ledger {
         if let Some(rule) = rule {
             self.set_rule(work, handle, rule, valid_from);
         }
-        let (index, created) = (work.index, known.is_none());
+
+        let index = work.index;
+        let created = known.is_none();
         Ok(match valid_from {
             None => Outcome::Asset { index, created },
             Some(valid_from) => Outcome::AssetFrom {
@@ -61,15 +65,20 @@ impl Ledger {
     ) {
         let from = rule.from.as_ref().map(|id| self.named(work, id));
         let to = rule.to.as_ref().map(|id| self.named(work, id));
+
+        // Tracking compares the new upstreams with the old ones, so it must precede linking.
         self.track_rule(work.index, handle, Links::new(from, to), valid_from);
         match valid_from {
             None => self.assets.link(handle, from, to),
             Some(valid_from) => self.assets.link_from(handle, from, to, valid_from),
         }
         self.allocations.forget();
-        let asset = &mut self.assets.get_mut(handle).asset;
-        asset.rule = rule.clone();
-        let (asset, rule) = (asset.id.clone(), rule.clone());
+
+        let stored = &mut self.assets.get_mut(handle).asset;
+        stored.rule = rule.clone();
+
+        let asset = stored.id.clone();
+        let rule = rule.clone();
         work.event(match valid_from {
             None => Event::RuleSet { asset, rule },
             Some(valid_from) => Event::RuleSetFrom {
@@ -85,10 +94,9 @@ impl Ledger {
         if self.assets.get(asset).asset.created == index && self.assets.links(asset).booked().is_none() {
             return;
         }
-        for (old, (start, end)) in self
-            .assets
-            .links_within(asset, (valid_from.unwrap_or_default().get(), EPOCHS))
-        {
+
+        let epochs = (valid_from.unwrap_or_default().get(), EPOCHS);
+        for (old, (start, end)) in self.assets.links_within(asset, epochs) {
             if old != links {
                 let [from, to] = old.upstreams();
                 self.seal_progress
@@ -111,36 +119,42 @@ pub(super) trait UpstreamGraph {
         if *asset == *ROOT {
             return Err(Refusal::RootHasNoRule {});
         }
+
+        let cycle_through = |upstream: &AssetId| Refusal::RuleCycle {
+            asset: asset.clone(),
+            through: upstream.clone(),
+        };
         let upstreams = [&rule.from, &rule.to];
-        for through in upstreams.into_iter().flatten() {
-            if through == asset {
-                return Err(Refusal::RuleCycle {
-                    asset: asset.clone(),
-                    through: through.clone(),
-                });
+        for upstream in upstreams.into_iter().flatten() {
+            if upstream == asset {
+                return Err(cycle_through(upstream));
             }
         }
+
         // An unknown asset is nobody's upstream, and an unknown upstream has none of its own.
         let Some(target) = self.handle(asset.as_str()) else {
             return Ok(());
         };
+
+        // Search upwards from each upstream. Links form a cycle only if they hold in the same epoch, so each step narrows the range.
         let epochs = (valid_from.unwrap_or_default().get(), EPOCHS);
         let mut seen = BTreeSet::new();
-        for through in upstreams.into_iter().flatten() {
-            let known = self.handle(through.as_str());
-            let mut stack: Vec<(Handle, _)> = known.map(|handle| (handle, epochs)).into_iter().collect();
+        for upstream in upstreams.into_iter().flatten() {
+            let Some(start) = self.handle(upstream.as_str()) else {
+                continue;
+            };
+
+            let mut stack = vec![(start, epochs)];
             while let Some((handle, epochs)) = stack.pop() {
                 if handle == target {
-                    return Err(Refusal::RuleCycle {
-                        asset: asset.clone(),
-                        through: through.clone(),
-                    });
+                    return Err(cycle_through(upstream));
                 }
-                if seen.insert((handle, epochs)) {
-                    for (links, epochs) in self.links_within(handle, epochs) {
-                        let upstreams = [links.from(), links.to()].into_iter().flatten();
-                        stack.extend(upstreams.map(|upstream| (upstream, epochs)));
-                    }
+                if !seen.insert((handle, epochs)) {
+                    continue;
+                }
+                for (links, epochs) in self.links_within(handle, epochs) {
+                    let above = [links.from(), links.to()].into_iter().flatten();
+                    stack.extend(above.map(|handle| (handle, epochs)));
                 }
             }
         }

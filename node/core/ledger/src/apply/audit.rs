@@ -28,6 +28,7 @@ impl Ledger {
                 auditors,
             });
         }
+
         self.assets.get_mut(handle).asset.audit = rule.clone();
         self.seal_progress.terms_index = work.index;
         work.event(Event::AuditRuleSet {
@@ -50,11 +51,13 @@ impl Ledger {
         if !rule.auditors.contains(&auditor) {
             return Err(Refusal::NotAuditor { asset: asset.clone() });
         }
+
         let given = self.book_mut(epoch).approvals.entry(handle).or_default();
         given.insert(auditor);
         let given = given.clone();
         let rule = &self.assets.get(handle).asset.audit;
         let approvals = u32::try_from(rule.counting(&given).len()).unwrap_or(u32::MAX);
+
         work.event(Event::Approved {
             asset: asset.clone(),
             epoch,

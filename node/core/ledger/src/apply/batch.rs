@@ -25,6 +25,7 @@ impl Ledger {
         for (item, position) in items.iter().zip(0..) {
             starts.push(draft.upsert(item).map_err(|refusal| refusal.of_item(position))?);
         }
+
         for (item, valid_from) in items.iter().zip(starts) {
             let handle = self.named(work, &item.asset);
             let asset = &mut self.assets.get_mut(handle).asset;
@@ -59,6 +60,7 @@ impl Ledger {
             };
             return Err(refusal.of_item(position));
         }
+
         for item in items {
             self.add_contract(work, &item.terms, item.status, item.priority)?;
         }
@@ -66,6 +68,7 @@ impl Ledger {
     }
 }
 
+/// The outcome of a batch whose items were all applied.
 pub(super) fn accepted(work: &ApplyContext, items: usize) -> Outcome {
     Outcome::Batch {
         index: work.index,
@@ -109,13 +112,16 @@ impl<'a> Draft<'a> {
                 self.check_rule(&item.asset, rule, valid_from)?;
             }
         }
-        let (ledger, handle) = (self.ledger, self.named(&item.asset));
+
+        let ledger = self.ledger;
+        let handle = self.named(&item.asset);
         let merged = self.metadata.entry(handle).or_insert_with(|| {
             let stored = ledger.asset(&item.asset).into_iter();
             stored.flat_map(|asset| borrowed(&asset.metadata)).collect()
         });
         merged.extend(borrowed(&item.metadata));
         check_metadata(merged, item.kind.as_ref())?;
+
         if let Some(rule) = &item.rule {
             self.set_rule(handle, rule, valid_from.unwrap_or_default());
         }
@@ -135,6 +141,7 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// The handle of an asset. An unknown one gets the handle that [`Ledger::named`] will give it.
     fn named(&mut self, id: &'a AssetId) -> Handle {
         self.handle(id.as_str()).unwrap_or_else(|| {
             let next = self.ledger.assets.records().len() + self.created.len();
@@ -176,6 +183,19 @@ fn borrowed(fields: &BTreeMap<String, String>) -> impl Iterator<Item = (&str, &s
     fields.iter().map(|(name, value)| (name.as_str(), value.as_str()))
 }
 
+/// A step of a depth-first search.
+enum Step<'a> {
+    Enter(&'a AssetId),
+    Leave(&'a AssetId),
+}
+
+/// The state of an asset that the search has entered.
+enum Visit {
+    /// Its upstreams are still being searched, so reaching it again closes a cycle.
+    OnPath,
+    Finished,
+}
+
 /// Whether the stored rules of all epochs and the rules of all items, taken together, contain a cycle. Every state within the
 /// batch is a subgraph of that. One depth-first search replaces a search per item, which would be quadratic in a deep hierarchy.
 fn may_form_cycle(assets: &Assets, items: &[AssetUpsert]) -> bool {
@@ -184,30 +204,35 @@ fn may_form_cycle(assets: &Assets, items: &[AssetUpsert]) -> bool {
         let upstreams = item.rule.iter().flat_map(|rule| [&rule.from, &rule.to]);
         added.entry(&item.asset).or_default().extend(upstreams.flatten());
     }
-    // Whether a visited asset is on the current path.
-    let mut on_path: BTreeMap<&AssetId, bool> = BTreeMap::new();
-    // Assets to enter (`true`) or to leave.
-    let mut stack: Vec<(&AssetId, bool)> = added.keys().map(|id| (*id, true)).collect();
-    while let Some((id, enters)) = stack.pop() {
-        match (enters, on_path.get(id)) {
-            (false, _) => drop(on_path.insert(id, false)),
-            (true, Some(true)) => return true,
-            (true, Some(false)) => {}
-            (true, None) => {
-                on_path.insert(id, true);
-                stack.push((id, false));
-                let stored = assets.handle(id.as_str()).into_iter();
-                let stored = stored.flat_map(|handle| assets.links_within(handle, (0, EPOCHS)));
-                let stored = stored.flat_map(|(links, _)| [links.from(), links.to()]).flatten();
-                stack.extend(stored.map(|upstream| (assets.id(upstream), true)));
-                stack.extend(
-                    added
-                        .get(id)
-                        .into_iter()
-                        .flatten()
-                        .map(|upstream| (*upstream, true)),
-                );
+
+    let mut visits = BTreeMap::new();
+    let mut stack: Vec<Step<'_>> = added.keys().copied().map(Step::Enter).collect();
+    while let Some(step) = stack.pop() {
+        let id = match step {
+            Step::Enter(id) => id,
+            Step::Leave(id) => {
+                visits.insert(id, Visit::Finished);
+                continue;
             }
+        };
+        match visits.get(id) {
+            Some(Visit::OnPath) => return true,
+            Some(Visit::Finished) => continue,
+            None => {}
+        }
+
+        // Pushed before its upstreams, the asset is left after them.
+        visits.insert(id, Visit::OnPath);
+        stack.push(Step::Leave(id));
+
+        if let Some(handle) = assets.handle(id.as_str()) {
+            for (links, _) in assets.links_within(handle, (0, EPOCHS)) {
+                let stored = [links.from(), links.to()].into_iter().flatten();
+                stack.extend(stored.map(|upstream| Step::Enter(assets.id(upstream))));
+            }
+        }
+        if let Some(upstreams) = added.get(id) {
+            stack.extend(upstreams.iter().copied().map(Step::Enter));
         }
     }
     false

@@ -1,4 +1,6 @@
 //! Collects an entry's seals into a block, and records the nodes' signatures of blocks.
+//!
+//! A block names its predecessor and the voters at its entry. Only those voters' signatures are stored for it, one each.
 
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
@@ -29,6 +31,7 @@ impl Ledger {
             state: self.generations.commit(index, self.state),
             voters: voters.digest(),
         };
+
         let block = Block {
             header: header.clone(),
             digest: header.digest(),
@@ -46,7 +49,7 @@ impl Ledger {
     /// Stores an attestation's signature if it is valid.
     pub(crate) fn attest(&mut self, attestation: &Attestation) -> AttestationResult {
         let result = self.check_attestation(attestation);
-        let (node, index) = (attestation.node, attestation.index);
+        let Attestation { node, index, .. } = *attestation;
         if result.is_ok()
             && let Some(block) = self.chain.blocks.get_mut(&index).map(StoredBlock::make_mut)
         {
@@ -74,10 +77,12 @@ impl Ledger {
             .blocks
             .get(&index)
             .ok_or(Refusal::UnknownBlock { index })?;
+
         let key = block.voters.key(node).ok_or(Refusal::NotAVoter { node, index })?;
         if self.membership.is_revoked(&key) {
             return Err(Refusal::KeyRevoked { node });
         }
+
         if signed != block.digest {
             return Err(Refusal::HeaderDiffers {
                 node,
@@ -89,6 +94,8 @@ impl Ledger {
         if block.signatures.contains_key(&node) {
             return Err(Refusal::AlreadyAttested { node, index });
         }
+
+        // The signature comes last, because it is by far the most expensive check.
         if key.verify(block.header.signing_input(&key).as_bytes(), &signature) {
             Ok(())
         } else {

@@ -1,4 +1,7 @@
 //! Adds and changes contracts, and sets their merit order.
+//!
+//! A change applies from an epoch `valid_from` on, or to all epochs under rules 1, where that is `None`. Every change drops the cached
+//! allocations, and notes the epochs whose seals it may affect.
 
 use crate::base::units::Epoch;
 use crate::log::event::Event;
@@ -28,6 +31,7 @@ impl Ledger {
                 asset: terms.asset.clone(),
             });
         }
+
         if matches!(terms.delivery, Delivery::Shared { share: Some(share) } if share > WHOLE_SHARE) {
             return Err(Refusal::OutOfRange {
                 figure: "share".to_owned(),
@@ -55,12 +59,14 @@ impl Ledger {
         priority: i64,
     ) -> Result<Outcome, Refusal> {
         self.check_contract(terms, priority)?;
+
         let owner = self.named(work, &terms.asset);
         let partner = self.named(work, &terms.partner);
         let valid_from = self.valid_from(None, |ledger| {
             let usual = || ledger.after_sealed(owner);
             terms.valid_from.unwrap_or_else(usual)
         });
+
         let contract = Contract {
             terms: Terms {
                 valid_from: valid_from.or(terms.valid_from),
@@ -72,6 +78,7 @@ impl Ledger {
         };
         let number = self.contracts.push(contract.clone(), [owner, partner]);
         self.assets.get_mut(owner).contracts.push(number);
+
         if status == Status::Active {
             self.seal_progress
                 .terms_changed(work.index, contract.terms.validity(), &[owner, partner]);
@@ -120,12 +127,14 @@ impl Ledger {
             .assets
             .known(&self.contracts.get(number).contract.terms.asset)?;
         let valid_from = self.valid_from(given, |ledger| ledger.after_booked(owner));
+
         let record = self.contracts.get_mut(number);
         let status = valid_from.map_or(record.contract.status, |epoch| record.status_in(epoch));
         let next = change.from(status).ok_or_else(|| Refusal::ContractStatus {
             contract: id.clone(),
             status,
         })?;
+
         let mut changed = record.valid_since(valid_from);
         // A later cancellation revives the epochs since the earlier one.
         if let Some(end) = record.history.as_ref().and_then(|history| history.end) {
@@ -133,6 +142,7 @@ impl Ledger {
         }
         self.seal_progress
             .terms_changed(work.index, changed, &record.sides());
+
         let contract = match valid_from {
             None => {
                 record.contract.status = next;
@@ -156,21 +166,8 @@ impl Ledger {
     ) -> Result<Outcome, Refusal> {
         let owner = self.assets.known(asset)?;
         let valid_from = self.valid_from(given, |ledger| ledger.after_booked(owner));
-        let mut numbers = Vec::with_capacity(listed.len());
-        let mut seen = BTreeSet::new();
-        for id in listed {
-            let number = self.contracts.known(id)?;
-            if self.contracts.get(number).contract.terms.asset != *asset {
-                return Err(Refusal::ForeignContract {
-                    contract: id.clone(),
-                    asset: asset.clone(),
-                });
-            }
-            if !seen.insert(number) {
-                return Err(Refusal::RepeatedContract { contract: id.clone() });
-            }
-            numbers.push(number);
-        }
+        let numbers = self.check_merit_order(asset, listed)?;
+
         let mut contracts = Vec::with_capacity(numbers.len());
         for ((number, id), priority) in numbers.into_iter().zip(listed).zip(1..) {
             let record = self.contracts.get_mut(number);
@@ -189,6 +186,7 @@ impl Ledger {
             contracts.push(self.announce(work, self.as_version(id, contract), valid_from));
         }
         self.allocations.forget();
+
         let index = work.index;
         Ok(match valid_from {
             None => Outcome::MeritOrder { index, contracts },
@@ -198,5 +196,25 @@ impl Ledger {
                 valid_from,
             },
         })
+    }
+
+    /// Checks that `asset` owns each listed contract and that none is repeated. Returns their numbers.
+    fn check_merit_order(&self, asset: &AssetId, listed: &[ContractId]) -> Result<Vec<u32>, Refusal> {
+        let mut numbers = Vec::with_capacity(listed.len());
+        let mut seen = BTreeSet::new();
+        for id in listed {
+            let number = self.contracts.known(id)?;
+            if self.contracts.get(number).contract.terms.asset != *asset {
+                return Err(Refusal::ForeignContract {
+                    contract: id.clone(),
+                    asset: asset.clone(),
+                });
+            }
+            if !seen.insert(number) {
+                return Err(Refusal::RepeatedContract { contract: id.clone() });
+            }
+            numbers.push(number);
+        }
+        Ok(numbers)
     }
 }

@@ -22,6 +22,7 @@ enum Subject<'a> {
     Grant(&'a Grant),
 }
 
+/// What an action changes, of the things whose changes can be deferred. Every action is listed, so that a new one can't be overlooked.
 #[deny(clippy::wildcard_enum_match_arm)]
 fn subjects<'a>(action: &'a Action, all: &'a Contracts) -> BTreeSet<Subject<'a>> {
     let ppa = |id| Subject::Contract(all.ppa_id(id));
@@ -107,6 +108,7 @@ impl Ledger {
         (valid_from, mut missing): (Epoch, Missing),
     ) -> Result<Outcome, Refusal> {
         self.add_signature(index, envelope, action, Missing::default())?;
+
         // Once `valid_from` is the next epoch, there is nothing to bring forward.
         let too_late = valid_from
             .get()
@@ -117,6 +119,7 @@ impl Ledger {
         {
             pending.expires = pending.expires.min(last);
         }
+
         self.safeguards.deferred.insert(action, valid_from);
         missing.parties.truncate(Missing::LISTED);
         Ok(Outcome::Deferred {
@@ -136,6 +139,7 @@ impl Ledger {
         if changed.is_empty() {
             return;
         }
+
         let pending = &mut self.access.pending;
         self.safeguards.deferred.retain(|digest, _| {
             let stays = pending
@@ -158,6 +162,7 @@ impl Ledger {
         let contract = &mut self.contracts.get_mut(number).contract;
         contract.terms.valid_from = terms.valid_from;
         let contract = contract.clone();
+
         self.seal_progress.terms_changed(
             work.index,
             contract.terms.validity(),

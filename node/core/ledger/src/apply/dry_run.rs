@@ -50,6 +50,15 @@ pub struct Revision {
     counts: Option<[usize; 4]>,
 }
 
+/// How much of their lifetime caps contracts have in a dry run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LifetimeCaps {
+    /// What the other epochs leave them now.
+    Current,
+    /// Nothing if the epoch's seal found the cap used up, and otherwise no limit.
+    AsSealed,
+}
+
 impl Ledger {
     /// The current revision of an epoch.
     pub fn revision(&self, epoch: Epoch) -> Revision {
@@ -93,6 +102,7 @@ impl Ledger {
         }
     }
 
+    /// A ledger with all terms, but only this epoch's book.
     fn copy_of_epoch(&self, epoch: Epoch) -> Ledger {
         let mut copy = Ledger {
             cluster: self.cluster,
@@ -138,8 +148,10 @@ impl DryRun {
         if outstanding.is_empty() || self.was_held {
             return Ok(outstanding);
         }
-        for restores_caps in [false, true] {
-            if let Some(copy) = self.without_side_effects(restores_caps)
+
+        // Nothing is outstanding if the differences vanish once those that justify no correction are ignored.
+        for caps in [LifetimeCaps::Current, LifetimeCaps::AsSealed] {
+            if let Some(copy) = self.without_side_effects(caps)
                 && seal(copy, self.epoch)?.is_empty()
             {
                 return Ok(Outstanding::default());
@@ -175,29 +187,33 @@ impl DryRun {
 
     /// A copy of a sealed epoch that ignores two differences which don't justify a correction; `None` if neither applies.
     ///
-    /// - With `restores_caps`: other epochs have used or returned some of a lifetime cap.
+    /// - With [`LifetimeCaps::AsSealed`]: other epochs have used or returned some of a lifetime cap.
     /// - A firm contract without a start would deliver before its owner had any statement.
-    fn without_side_effects(&self, restores_caps: bool) -> Option<Ledger> {
-        let (ledger, epoch) = (&self.copy, self.epoch);
+    fn without_side_effects(&self, caps: LifetimeCaps) -> Option<Ledger> {
+        let ledger = &self.copy;
+        let epoch = self.epoch;
         if ledger.book(epoch)?.sealed == 0
             || ledger.has_unsealed(epoch)
             || ledger.rules_of(epoch) == Rules::One
         {
             return None;
         }
-        let (mut copy, mut differs) = (ledger.copy_of_epoch(epoch), false);
+
+        let mut copy = ledger.copy_of_epoch(epoch);
+        let mut differs = false;
         let records = ledger.contracts.numbered();
         for (number, record) in records.filter(|(_, record)| record.served_in(epoch)) {
             let terms = &record.contract.terms;
             let seal = ledger
                 .journal_of(record.owner, epoch)
                 .and_then(|(_, journal)| journal.seals().last());
+
             if seal.is_none() && terms.delivery == Delivery::Firm && terms.validity().start == 0 {
                 copy.contracts
                     .get_mut(number)
                     .set_status(Status::Cancelled, epoch);
                 differs = true;
-            } else if restores_caps && seal.is_some() && terms.energy_total.is_some() {
+            } else if caps == LifetimeCaps::AsSealed && seal.is_some() && terms.energy_total.is_some() {
                 let version = ledger.contracts.version_in(number, epoch);
                 let id = &ledger.contracts.get(version).contract.terms.id;
                 let mut served = seal.into_iter().flat_map(|record| &record.seal.contracts);
@@ -211,6 +227,7 @@ impl DryRun {
     }
 }
 
+/// Seals an epoch of a copy, and reports what was sealed and held.
 fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
     let mut work = ApplyContext::new(copy.applied.unwrap_or(0) + 1, copy.now);
     let mut outstanding = Outstanding::default();
@@ -218,28 +235,32 @@ fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
         outstanding.due = seals.iter().map(|seal| seal.asset.clone()).collect();
         outstanding.held = held.into_iter().map(|held| held.asset).collect();
     }
-    if outstanding.held.is_empty() {
-        return Ok(outstanding);
+
+    if !outstanding.held.is_empty() {
+        outstanding.held_partners = held_partners(&copy, epoch, &outstanding.held);
     }
+    Ok(outstanding)
+}
+
+/// Computes [`Outstanding::held_partners`].
+fn held_partners(copy: &Ledger, epoch: Epoch, held: &BTreeSet<AssetId>) -> BTreeSet<(AssetId, AssetId)> {
+    let mut pairs = BTreeSet::new();
     for record in copy.clearings_in(epoch) {
         let market = &record.cleared.clearing.market;
-        let held = record
-            .cleared
-            .trades()
-            .filter(|fill| outstanding.held.contains(&fill.asset));
-        let pairs = held.map(|fill| (market.clone(), fill.asset.clone()));
-        outstanding.held_partners.extend(pairs);
+        let held_fills = record.cleared.trades().filter(|fill| held.contains(&fill.asset));
+        pairs.extend(held_fills.map(|fill| (market.clone(), fill.asset.clone())));
     }
+
     for record in copy.contracts.ppas() {
         // Include a cancelled contract whose deliveries haven't been reversed yet.
         if record.served_in(epoch) || record.booked.get(epoch).is_some_and(|energy| energy != 0) {
             let terms = &record.contract.terms;
             for (asset, partner) in [(&terms.asset, &terms.partner), (&terms.partner, &terms.asset)] {
-                if outstanding.held.contains(partner) {
-                    outstanding.held_partners.insert((asset.clone(), partner.clone()));
+                if held.contains(partner) {
+                    pairs.insert((asset.clone(), partner.clone()));
                 }
             }
         }
     }
-    Ok(outstanding)
+    pairs
 }

@@ -22,13 +22,15 @@ impl Ledger {
         if *admins != self.access.admins || !self.voter_sets().any(|set| set == voters) {
             return Err(Refusal::NotInForce {});
         }
+
         let kept = &mut self.access.endorsements;
         let own = || {
             kept.iter()
                 .filter(|kept| kept.signer == envelope.signer)
                 .filter_map(endorsed)
         };
-        if !own().any(|(set, _)| set == voters) || !own().any(|(_, set)| set == admins) {
+        let has_endorsed_both = own().any(|(set, _)| set == voters) && own().any(|(_, set)| set == admins);
+        if !has_endorsed_both {
             kept.push(envelope.clone());
         }
         Ok(())

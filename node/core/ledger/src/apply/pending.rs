@@ -1,4 +1,7 @@
 //! Collects the signatures of actions that need several.
+//!
+//! A pending action is identified by its digest, so the envelopes of different signers add up if they have the same action. An
+//! expired one may still be stored, but counts as absent.
 
 use super::authorization::Decision;
 use super::budget::cost::pending_overhead;
@@ -12,9 +15,9 @@ use crate::state::access::Pending;
 use crate::state::ledger::Ledger;
 
 /// The number of signed pending actions at which a key can't start another.
-const MOST_ACTIONS: usize = 256;
+const MAX_ACTIONS: usize = 256;
 /// The maximum encoded size of a key's pending actions, including the new one, in bytes.
-const MOST_BYTES: u64 = 16 << 20;
+const MAX_BYTES: u64 = 16 << 20;
 
 impl Ledger {
     /// Records a signature of the action with this digest.
@@ -30,12 +33,16 @@ impl Ledger {
             Some(pending) => pending.clone(),
             None => self.start_pending(envelope)?,
         };
-        let rest = ((envelope.nonce, envelope.not_after), envelope.signature);
-        pending.signatures.insert(envelope.signer, rest);
+        // With the signer and the action, this is enough to rebuild the envelope.
+        let signed = ((envelope.nonce, envelope.not_after), envelope.signature);
+        pending.signatures.insert(envelope.signer, signed);
+
+        // Expired actions are dropped here, so that they can't accumulate.
         self.access.pending.retain(|_, pending| pending.expires >= now);
         self.safeguards
             .deferred
             .retain(|digest, _| self.access.pending.contains_key(digest));
+
         self.access.pending.insert(action, pending);
         missing.parties.truncate(Missing::LISTED);
         Ok(Outcome::Pending {
@@ -61,6 +68,7 @@ impl Ledger {
             .ok_or(Refusal::UnknownPending { action: digest })?
             .action
             .clone();
+
         let missing = match (self.authorize(&envelope.signer, &action, &digest)?, &*action) {
             (Decision::Wait(missing), _) => missing,
             (Decision::Execute { .. }, Action::AllowValues { allowances }) => {
@@ -73,45 +81,46 @@ impl Ledger {
         self.add_signature(index, envelope, digest, missing)
     }
 
+    /// A pending action without signatures, unless the envelope's signer has too many already. Nothing is stored.
     pub(super) fn start_pending(&self, envelope: &Envelope) -> Result<Pending, Refusal> {
         let mut new = Pending::new(&envelope.action, self.now);
         if self.has_limits() {
             new.bytes += pending_overhead(&envelope.action);
         }
-        let all = self.access.pending.values();
-        let own = all.filter(|pending| {
-            pending.expires >= self.now && pending.signatures.contains_key(&envelope.signer)
-        });
-        let (count, bytes) = own.fold((0, new.bytes), |(count, bytes), pending| {
-            (count + 1, bytes + pending.bytes)
-        });
-        match count < MOST_ACTIONS && bytes <= MOST_BYTES {
-            true => Ok(new),
-            false => Err(Refusal::TooManyPending {}),
+
+        let mut count = 0;
+        let mut bytes = new.bytes;
+        for pending in self.access.pending.values() {
+            if pending.expires >= self.now && pending.signatures.contains_key(&envelope.signer) {
+                count += 1;
+                bytes += pending.bytes;
+            }
         }
+
+        if count >= MAX_ACTIONS || bytes > MAX_BYTES {
+            return Err(Refusal::TooManyPending {});
+        }
+        Ok(new)
     }
 
     /// Removes a signature from a pending action, and drops the action if no signature remains.
     pub(crate) fn withdraw(&mut self, signer: &PublicKey, action: &Digest) -> Result<(), Refusal> {
-        if let (Some(valid_from), Some(pending)) =
-            (self.deferred_until(action), self.access.pending(action, self.now))
+        // A deferred action has been executed already, so its author can't take it back.
+        if let Some(valid_from) = self.deferred_until(action)
+            && let Some(pending) = self.access.pending(action, self.now)
             && self.check_role(signer, pending.action()).is_ok()
         {
             return Err(Refusal::AlreadyDeferred { valid_from });
         }
-        let now = self.now;
-        let pending = self
-            .access
-            .pending
-            .get_mut(action)
-            .filter(|pending| pending.expires >= now);
-        let left = pending.and_then(|pending| {
-            pending
-                .signatures
-                .remove(signer)
-                .map(|_| pending.signatures.len())
-        });
-        if left.ok_or(Refusal::UnknownPending { action: *action })? == 0 {
+
+        let unknown = || Refusal::UnknownPending { action: *action };
+        let pending = self.access.pending.get_mut(action).ok_or_else(unknown)?;
+        if pending.expires < self.now {
+            return Err(unknown());
+        }
+
+        pending.signatures.remove(signer).ok_or_else(unknown)?;
+        if pending.signatures.is_empty() {
             self.access.pending.remove(action);
         }
         Ok(())

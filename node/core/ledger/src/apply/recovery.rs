@@ -34,20 +34,25 @@ impl Ledger {
         if recovery.cluster != self.cluster || !by_admin || signed < self.access.threshold() {
             return Err(Refusal::NotAdmin {});
         }
+
         let index = recovery.cut.saturating_add(INDEX_GAP);
-        let fits = recovery.parent == self.lineage().id()
-            && (recovery.head, recovery.state) == (self.chain.head(), self.state)
+        let newest_block = self.chain.blocks.keys().next_back().copied().unwrap_or(0);
+        let has_same_state = recovery.parent == self.lineage().id()
+            && recovery.head == self.chain.head()
+            && recovery.state == self.state
+            && recovery.block == newest_block;
+        let is_cut_valid = recovery.block <= recovery.cut
             && self
                 .applied
-                .is_some_and(|applied| (recovery.cut..index).contains(&applied))
-            && recovery.block == self.chain.blocks.keys().next_back().copied().unwrap_or(0)
-            && recovery.block <= recovery.cut
-            && !recovery.members.is_empty()
-            && recovery.members.is_sorted_by(|a, b| a.node < b.node);
-        if !fits {
+                .is_some_and(|applied| (recovery.cut..index).contains(&applied));
+        let are_members_valid =
+            !recovery.members.is_empty() && recovery.members.is_sorted_by(|a, b| a.node < b.node);
+        if !has_same_state || !is_cut_valid || !are_members_valid {
             // The signature covers a state that this ledger is not in.
             return Err(Refusal::BadSignature {});
         }
+
+        // This is the last step that can fail, so it precedes all other changes.
         self.membership.replace(&recovery.members, &genesis.nodes)?;
         self.generations.recoveries.push(recovery.clone());
         self.void_books();

@@ -1,4 +1,4 @@
-//! Gives a PPA its next version.
+//! Gives a PPA its next version. A replacement must name the newest version, so of two concurrent ones only the first succeeds.
 
 use crate::base::units::EPOCHS;
 use crate::crypto::digest::Digest;
@@ -20,6 +20,7 @@ impl Ledger {
         let contract = replacement.contract.clone();
         let record = self.contracts.get(self.contracts.known(&contract)?);
         let ppa = self.contracts.view(record);
+
         let newest = ppa.newest();
         if newest.id != contract {
             let newest = newest.id.clone();
@@ -29,6 +30,7 @@ impl Ledger {
             let status = record.contract.status;
             return Err(Refusal::ContractStatus { contract, status });
         }
+
         let start = ppa.terms().valid_from.unwrap_or_default();
         let epoch = replacement.valid_from.unwrap_or(self.epoch_after(0)).max(start);
         if epoch.get() >= ppa.lifetime().end {
@@ -44,6 +46,7 @@ impl Ledger {
                 epoch: later,
             });
         }
+
         let terms = Terms {
             id: replacement.new_id.clone(),
             price: replacement.price,
@@ -61,10 +64,10 @@ impl Ledger {
         replacement: &Replacement,
     ) -> Result<Outcome, Refusal> {
         let (record, terms) = self.check_replacement(replacement)?;
-        let (ppa, valid_from) = (
-            record.contract.terms.id.clone(),
-            terms.valid_from.unwrap_or_default(),
-        );
+        let ppa = record.contract.terms.id.clone();
+        let valid_from = terms.valid_from.unwrap_or_default();
+        let sides = record.sides();
+
         let contract = Contract {
             terms: terms.clone(),
             ..record.as_of(valid_from)
@@ -73,8 +76,8 @@ impl Ledger {
             balanced: 0,
             ..contract.clone()
         };
-        let sides = record.sides();
         self.contracts.push_version(self.contracts.known(&ppa)?, version);
+
         self.seal_progress
             .terms_changed(work.index, terms.validity(), &sides);
         self.allocations.forget();
@@ -88,7 +91,8 @@ impl Ledger {
 
     /// Whether a new version can change what any contract delivers. A price does so only in resale.
     pub(crate) fn may_move_energy(&self, record: &Record, version: &Terms) -> bool {
-        let (from, [seller, buyer]) = (version.valid_from.unwrap_or_default(), record.roles());
+        let from = version.valid_from.unwrap_or_default();
+        let [seller, buyer] = record.roles();
         let mut replaced = self.contracts.view(record).terms_within(from.get()..EPOCHS);
         let resells = |other: &Record| {
             let [other_seller, other_buyer] = other.roles();
@@ -108,6 +112,7 @@ impl Ledger {
         };
         let pending = self.access.pending(digest, self.now)?;
         let sides = self.contracts.named(&replacement.contract)?.sides();
+
         let [owner, partner] = sides.map(|side| {
             let operates = |key: &&PublicKey| self.access.holds(key, Role::Operator, self.assets.id(side));
             match pending.signers().find(operates) {
@@ -115,6 +120,8 @@ impl Ledger {
                 None => operates(&&last.signer).then(|| last.clone()),
             }
         });
+
+        // The envelope that completed the replacement goes second.
         let (first, second) = match (owner?, partner?) {
             (owner, partner) if owner.signer == last.signer => (partner, owner),
             in_order => in_order,

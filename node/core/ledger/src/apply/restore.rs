@@ -1,4 +1,8 @@
 //! Writes a ledger to a snapshot and restores it from one.
+//!
+//! - Sections have no tags, so writing and reading must keep the same order. `version > BEFORE_X` means that a snapshot has the section X.
+//! - A snapshot gets the oldest version that can hold the state, so that older builds can read it for as long as possible.
+//! - A snapshot may come from a peer or a damaged disk, so inconsistent content is an error and no panic.
 
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
@@ -27,10 +31,18 @@ use crate::state::snapshot::{
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Receives each book of a snapshot of version 11 or later, with the bytes from which it was decoded.
 type BookVisitor<'a> = &'a mut dyn FnMut(Epoch, &Arc<Book>, &[u8]);
+
+/// Whether restoring a snapshot verifies its checksum.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ChecksumCheck {
+    Verify,
+    Skip,
+}
 
 impl Ledger {
     /// Encodes the whole state as a snapshot.
@@ -42,23 +54,9 @@ impl Ledger {
 
     /// Captures the current state for later encoding. Assets, contracts and books are shared, not copied.
     pub fn capture(&self) -> Captured {
+        let version = self.snapshot_version();
+
         let mut out = Encoder::new();
-        let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if self.compact_since.is_some() => VERSION,
-            _ if self.replacements.in_use => BEFORE_COMPACT_ARCHIVE,
-            _ if self.in_force.rules >= Rules::Five => BEFORE_REPLACEMENTS,
-            _ if self.has_limits() => BEFORE_RULES_5,
-            _ if !self.records.is_empty() => BEFORE_BUDGETS,
-            _ if *self.safeguards != Default::default() => BEFORE_RECORDS,
-            _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => {
-                BEFORE_SAFEGUARDS
-            }
-            _ if !self.archive.groups.files.is_empty() => BEFORE_ACCESS,
-            _ if !self.generations.recoveries.is_empty() => BEFORE_GROUPS,
-            (true, _) => BEFORE_RULES,
-            (false, true) => BEFORE_READINGS,
-            (false, false) => BEFORE_GENERATIONS,
-        };
         out.byte(version);
         self.genesis.encode(&mut out);
         self.applied.encode(&mut out);
@@ -67,58 +65,10 @@ impl Ledger {
         if version > BEFORE_REPLACEMENTS {
             self.contracts.later_versions().encode(&mut out);
         }
+
         let mut behind = Encoder::new();
-        self.membership.encode(&mut behind);
-        let mut local = self.chain.encode_blocks(&mut behind);
-        self.chain.certified.encode(&mut behind);
-        local.push(behind.range_of(|out| self.archive.encode(out)));
-        if version > BEFORE_RULES {
-            self.in_force.encode(&mut behind);
-            self.assets.dated().encode(&mut behind);
-            let histories = (0u32..).zip(self.contracts.records().iter());
-            let histories =
-                histories.filter_map(|(number, record)| Some((number, record.history.as_deref()?.clone())));
-            histories.collect::<BTreeMap<_, _>>().encode(&mut behind);
-        }
-        if self.in_force.rules >= Rules::Three {
-            self.seal_progress.complete.encode(&mut behind);
-        }
-        if version > BEFORE_READINGS {
-            self.readings.encode(&mut behind);
-        }
-        if version > BEFORE_GENERATIONS {
-            self.generations.encode(&mut behind);
-        }
-        if version > BEFORE_GROUPS {
-            local.push(behind.range_of(|out| self.archive.groups.encode(out)));
-        }
-        if version > BEFORE_ACCESS {
-            self.access.encode(&mut behind);
-        }
-        if version > BEFORE_SAFEGUARDS {
-            self.safeguards.encode(&mut behind);
-        }
-        if version > BEFORE_RECORDS {
-            self.records.encode(&mut behind);
-        }
-        if version > BEFORE_BUDGETS {
-            let archived = self.archive.epochs.values();
-            local.push(behind.range_of(|out| archived.for_each(|stored| stored.digest.encode(out))));
-            self.budgets.encode(&mut behind);
-            self.markets.encode(&mut behind);
-        }
-        if version > BEFORE_RULES_5 {
-            self.markets.suspended.encode(&mut behind);
-            self.first_values.encode(&mut behind);
-            self.marked.encode(&mut behind);
-        }
-        if version > BEFORE_REPLACEMENTS {
-            self.replacements.signatures.encode(&mut behind);
-        }
-        if let Some(index) = self.compact_since {
-            self.replacements.in_use.encode(&mut behind);
-            index.encode(&mut behind);
-        }
+        let local = self.encode_tail(version, &mut behind);
+
         Captured {
             out,
             assets: self.assets.capture(),
@@ -136,18 +86,106 @@ impl Ledger {
         }
     }
 
+    /// The oldest format version that can hold the state. The newest feature in use decides.
+    fn snapshot_version(&self) -> u8 {
+        if self.compact_since.is_some() {
+            VERSION
+        } else if self.replacements.in_use {
+            BEFORE_COMPACT_ARCHIVE
+        } else if self.in_force.rules >= Rules::Five {
+            BEFORE_REPLACEMENTS
+        } else if self.has_limits() {
+            BEFORE_RULES_5
+        } else if !self.records.is_empty() {
+            BEFORE_BUDGETS
+        } else if *self.safeguards != Default::default() {
+            BEFORE_RECORDS
+        } else if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) {
+            BEFORE_SAFEGUARDS
+        } else if !self.archive.groups.files.is_empty() {
+            BEFORE_ACCESS
+        } else if !self.generations.recoveries.is_empty() {
+            BEFORE_GROUPS
+        } else if self.in_force.is_old() {
+            BEFORE_RULES
+        } else if self.readings.is_empty() {
+            BEFORE_READINGS
+        } else {
+            BEFORE_GENERATIONS
+        }
+    }
+
+    /// Encodes the sections that follow the nonce table. Returns the ranges of bytes that depend on what this node has evicted.
+    fn encode_tail(&self, version: u8, out: &mut Encoder) -> Vec<Range<usize>> {
+        self.membership.encode(out);
+        let mut local = self.chain.encode_blocks(out);
+        self.chain.certified.encode(out);
+        local.push(out.range_of(|out| self.archive.encode(out)));
+
+        if version > BEFORE_RULES {
+            self.in_force.encode(out);
+            self.assets.dated().encode(out);
+            let histories = (0u32..).zip(self.contracts.records().iter());
+            let histories =
+                histories.filter_map(|(number, record)| Some((number, record.history.as_deref()?.clone())));
+            histories.collect::<BTreeMap<_, _>>().encode(out);
+        }
+        if self.in_force.rules >= Rules::Three {
+            self.seal_progress.complete.encode(out);
+        }
+
+        if version > BEFORE_READINGS {
+            self.readings.encode(out);
+        }
+        if version > BEFORE_GENERATIONS {
+            self.generations.encode(out);
+        }
+        if version > BEFORE_GROUPS {
+            local.push(out.range_of(|out| self.archive.groups.encode(out)));
+        }
+        if version > BEFORE_ACCESS {
+            self.access.encode(out);
+        }
+        if version > BEFORE_SAFEGUARDS {
+            self.safeguards.encode(out);
+        }
+        if version > BEFORE_RECORDS {
+            self.records.encode(out);
+        }
+
+        if version > BEFORE_BUDGETS {
+            let archived = self.archive.epochs.values();
+            local.push(out.range_of(|out| archived.for_each(|stored| stored.digest.encode(out))));
+            self.budgets.encode(out);
+            self.markets.encode(out);
+        }
+        if version > BEFORE_RULES_5 {
+            self.markets.suspended.encode(out);
+            self.first_values.encode(out);
+            self.marked.encode(out);
+        }
+        if version > BEFORE_REPLACEMENTS {
+            self.replacements.signatures.encode(out);
+        }
+        if let Some(index) = self.compact_since {
+            self.replacements.in_use.encode(out);
+            index.encode(out);
+        }
+        local
+    }
+
     /// Restores a ledger from a snapshot.
     ///
     /// # Errors
     /// [`SnapshotError`] unless the bytes come from [`Ledger::snapshot`] in a supported format version. Never panics.
     pub fn restore(bytes: &[u8]) -> Result<Ledger, SnapshotError> {
-        Ledger::restore_with(bytes, true, &mut |_, _, _| {})
+        Ledger::restore_with(bytes, ChecksumCheck::Verify, &mut |_, _, _| {})
     }
 
-    /// Restores a ledger, and verifies the checksum only if `check` is set.
+    /// Restores a ledger, and shows each of its books to `visit`.
     pub(crate) fn restore_with(
         bytes: &[u8],
-        check: bool,
+        check: ChecksumCheck,
         visit: BookVisitor<'_>,
     ) -> Result<Ledger, SnapshotError> {
         match bytes.first() {
@@ -155,7 +193,9 @@ impl Ledger {
             Some(&found) => return Err(SnapshotError::Version { found }),
             None => return Err(SnapshotError::Checksum),
         }
-        let content = Checksum::strip(bytes, check).ok_or(SnapshotError::Checksum)?;
+
+        let content =
+            Checksum::strip(bytes, check == ChecksumCheck::Verify).ok_or(SnapshotError::Checksum)?;
         let mut from = Decoder::new(content);
         let version = from.byte()?;
         let ledger = decode(version, &mut from, visit)?;
@@ -171,19 +211,44 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     ledger.applied = Canonical::decode(from)?;
     ledger.now = Canonical::decode(from)?;
     ledger.state = Canonical::decode(from)?;
-    let later_versions = match version > BEFORE_REPLACEMENTS {
-        true => Canonical::decode(from)?,
-        false => BTreeMap::new(),
+
+    let later_versions = if version > BEFORE_REPLACEMENTS {
+        Canonical::decode(from)?
+    } else {
+        BTreeMap::new()
     };
     decode_assets(&mut ledger.assets, from)?;
     decode_contracts(&mut ledger, later_versions, from)?;
-    let old_labels = (version == OLDEST)
-        .then(|| Vec::<Label>::decode(from))
-        .transpose()?;
+
+    // The oldest version has one list of labels for all books.
+    let old_labels = if version == OLDEST {
+        Some(Vec::<Label>::decode(from)?)
+    } else {
+        None
+    };
     for _ in 0..from.count()? {
         let meters = Arc::<[crate::AssetId]>::decode(from)?;
         ledger.rosters.insert(roster_id(&meters), Roster::new(meters));
     }
+
+    decode_books(&mut ledger, version, old_labels.as_deref(), from, visit)?;
+    ledger.nonces = NonceTable::decode(from)?;
+    decode_tail(&mut ledger, version, from)?;
+
+    if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
+        return Err(inconsistent("archived epochs"));
+    }
+    Ok(ledger)
+}
+
+/// Reads the books of the epochs in memory. They refer to the assets and contracts, which must have been read.
+fn decode_books(
+    ledger: &mut Ledger,
+    version: u8,
+    old_labels: Option<&[Label]>,
+    from: &mut Decoder<'_>,
+    visit: BookVisitor<'_>,
+) -> Result<(), SnapshotError> {
     let bounds = ledger.bounds();
     let mut last = None;
     for _ in 0..from.count()? {
@@ -191,21 +256,28 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
         if last.replace(epoch).is_some_and(|last| last >= epoch) {
             return Err(inconsistent("order of epochs"));
         }
+
         let bytes = from.unread();
-        let mut book = Arc::new(decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?);
+        let mut book = Arc::new(decode_book(ledger, bounds, epoch, old_labels, from)?);
         if version > BEFORE_BUDGETS {
             restore_clearings(Arc::make_mut(&mut book), epoch, from)?;
             visit(epoch, &book, &bytes[..bytes.len() - from.remaining()]);
         }
         *ledger.epochs.entry(epoch) = book;
     }
-    ledger.epochs.update_indexes();
 
-    ledger.nonces = NonceTable::decode(from)?;
+    ledger.epochs.update_indexes();
+    Ok(())
+}
+
+/// Reads what [`Ledger::encode_tail`] wrote.
+fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Result<(), SnapshotError> {
+    let bounds = ledger.bounds();
     ledger.membership = Canonical::decode(from)?;
     let blocks: BTreeMap<u64, Arc<Block>> = Canonical::decode(from)?;
     ledger.chain = Chain::restore(blocks, Canonical::decode(from)?).ok_or(inconsistent("blocks"))?;
     *ledger.archive = Archive::decode(from)?;
+
     if version > BEFORE_RULES {
         ledger.in_force = Canonical::decode(from)?;
         if !ledger.assets.restore_dated(Canonical::decode(from)?) {
@@ -218,10 +290,12 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
             ledger.contracts.get_mut(number).history = Some(Box::new(history));
         }
     }
+
     if ledger.in_force.rules >= Rules::Three {
         ledger.seal_progress.complete = Canonical::decode(from)?;
     }
     ledger.seal_progress.restored_at(ledger.applied.unwrap_or(0));
+
     if version > BEFORE_READINGS {
         *ledger.readings = Canonical::decode(from)?;
         if ledger.readings.keys().any(|meter| *meter >= bounds.assets) {
@@ -237,9 +311,11 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
             ledger.epochs.mark_planned(*epoch);
         }
     }
-    *ledger.access = match version > BEFORE_ACCESS {
-        true => Access::decode(from)?,
-        false => first_rights(ledger.genesis.as_ref()),
+
+    *ledger.access = if version > BEFORE_ACCESS {
+        Access::decode(from)?
+    } else {
+        first_rights(ledger.genesis.as_ref())
     };
     if version > BEFORE_SAFEGUARDS {
         *ledger.safeguards = Canonical::decode(from)?;
@@ -255,6 +331,7 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     if version > BEFORE_RECORDS {
         *ledger.records = Canonical::decode(from)?;
     }
+
     if version > BEFORE_BUDGETS {
         for stored in ledger.archive.epochs.values_mut() {
             stored.digest = Canonical::decode(from)?;
@@ -274,6 +351,7 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
             return Err(inconsistent("marked epochs"));
         }
     }
+
     if version > BEFORE_REPLACEMENTS {
         ledger.replacements.in_use = true;
         ledger.replacements.signatures = Canonical::decode(from)?;
@@ -282,12 +360,10 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
         ledger.replacements.in_use = Canonical::decode(from)?;
         ledger.compact_since = Some(Canonical::decode(from)?);
     }
-    if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
-        return Err(inconsistent("archived epochs"));
-    }
-    Ok(ledger)
+    Ok(())
 }
 
+/// The rights that the genesis gives, before any action has changed them.
 fn first_rights(genesis: Option<&Genesis>) -> Access {
     genesis.map(Access::of).unwrap_or_default()
 }
@@ -305,6 +381,8 @@ fn decode_assets(assets: &mut Assets, from: &mut Decoder<'_>) -> Result<(), Snap
         }
         list.push(asset);
     }
+
+    // A rule may name a later asset, so linking waits until all exist.
     for asset in list {
         let number = |id: &crate::AssetId| assets.handle(id.as_str()).ok_or(inconsistent("rules"));
         let handle = number(&asset.id)?;
@@ -315,6 +393,7 @@ fn decode_assets(assets: &mut Assets, from: &mut Decoder<'_>) -> Result<(), Snap
     Ok(())
 }
 
+/// Reads the contracts. `later_versions` maps the number of each later version to that of its PPA.
 fn decode_contracts(
     ledger: &mut Ledger,
     mut later_versions: BTreeMap<u32, u32>,
@@ -324,6 +403,7 @@ fn decode_contracts(
     for number in (0u32..).take(from.count()?) {
         let contract = Contract::decode(from)?;
         let booked = Canonical::decode(from)?;
+
         let owner = ledger
             .assets
             .handle(contract.terms.asset.as_str())
@@ -331,8 +411,12 @@ fn decode_contracts(
         let partner = ledger
             .assets
             .handle(contract.terms.partner.as_str())
-            .filter(|_| contracts.number(contract.terms.id.as_str()).is_none())
             .ok_or(inconsistent("contracts"))?;
+        let is_repeated = contracts.number(contract.terms.id.as_str()).is_some();
+        if is_repeated {
+            return Err(inconsistent("contracts"));
+        }
+
         match later_versions.remove(&number) {
             None => {
                 contracts.push(contract, [owner, partner]);
@@ -345,6 +429,7 @@ fn decode_contracts(
         }
         contracts.get_mut(number).booked = booked;
     }
+
     if !later_versions.is_empty() {
         return Err(inconsistent("versions of contracts"));
     }
@@ -352,6 +437,7 @@ fn decode_contracts(
     Ok(())
 }
 
+/// Reads one epoch's labels, statements, seals and approvals.
 fn decode_book(
     ledger: &Ledger,
     bounds: Bounds,
@@ -365,6 +451,7 @@ fn decode_book(
             book.labels.number(&Label::decode(from)?);
         }
     }
+
     for _ in 0..from.count()? {
         let labels = old_labels.map_or(book.labels.all().len(), <[Label]>::len);
         let mut stored = decode_stored(bounds, labels, from)?;
@@ -376,6 +463,7 @@ fn decode_book(
         }
         book.put(stored);
     }
+
     for _ in 0..from.count()? {
         let handle = Handle::decode(from)?;
         let frontier = Frontier::decode(from)?;
@@ -386,6 +474,7 @@ fn decode_book(
         }
         restore_seals(&mut book, handle, epoch, frontier, seals)?;
     }
+
     book.approvals = BTreeMap::<Handle, BTreeSet<_>>::decode(from)?;
     if book.approvals.keys().any(|handle| *handle >= bounds.assets) {
         return Err(inconsistent("approvals"));

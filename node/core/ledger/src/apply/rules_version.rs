@@ -1,4 +1,6 @@
 //! Adopts a version of the rules, and dispatches sealing to the version of the epoch.
+//!
+//! The version never decreases, and an epoch that has a seal keeps its rules, so adopting newer ones changes no sealed result.
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::crypto::key::PublicKey;
@@ -59,6 +61,7 @@ impl Ledger {
             .ok_or_else(|| Refusal::OutOfRange {
                 figure: "rules".to_owned(),
             })?;
+
         if wanted < self.in_force.rules {
             return Err(Refusal::RulesGoForward { rules: self.rules() });
         }
@@ -67,22 +70,29 @@ impl Ledger {
             if !nodes.is_empty() {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
-            let had_safeguards = self.has_safeguards();
-            let sealed = self.epochs_with_seals();
-            if self.in_force.rules < Rules::Five && wanted >= Rules::Five {
-                self.carry_over_meters(sealed.last().copied());
-            }
-            self.in_force.adopt(wanted, sealed);
-            if !had_safeguards && self.has_safeguards() {
-                self.carry_over_proposals();
-            }
-            self.allocations.forget();
-            if !had_safeguards {
-                self.seal_progress.rules_adopted();
-            }
+            self.switch_rules(wanted);
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
+    }
+
+    /// Puts newer rules in force, and builds the state that they need and the earlier ones didn't keep.
+    fn switch_rules(&mut self, wanted: Rules) {
+        let had_safeguards = self.has_safeguards();
+        let sealed = self.epochs_with_seals();
+        if self.in_force.rules < Rules::Five && wanted >= Rules::Five {
+            self.carry_over_meters(sealed.last().copied());
+        }
+
+        self.in_force.adopt(wanted, sealed);
+
+        if !had_safeguards && self.has_safeguards() {
+            self.carry_over_proposals();
+        }
+        self.allocations.forget();
+        if !had_safeguards {
+            self.seal_progress.rules_adopted();
+        }
     }
 
     /// Records the meters that reported before rules 5, so that bills await their values for the epochs that are still to be sealed.
@@ -92,6 +102,7 @@ impl Ledger {
         let current = self.now.get() / self.epoch_ms().unwrap_or(1).max(1);
         let since = last_sealed.map_or(0, |last| last.get() + 1).min(current);
         let Ok(since) = Epoch::new(since) else { return };
+
         let mut others = BTreeSet::from([ROOT_HANDLE]);
         others.extend(self.contracts.ppas().flat_map(|contract| contract.sides()));
         for (id, asset) in self.assets.ordered() {
@@ -99,6 +110,7 @@ impl Ledger {
             others.extend(rules.into_iter().flat_map(|(links, _)| links.upstreams()));
             others.extend(self.markets.all.contains_key(id).then_some(asset));
         }
+
         for (_, asset) in self.assets.ordered() {
             if self.assets.links(asset).booked().is_some() && !others.contains(&asset) {
                 self.first_values.record(asset, since);
@@ -128,10 +140,10 @@ impl Ledger {
     }
 
     fn sealable(&self, asset: &AssetId) -> Result<Handle, Refusal> {
-        match *asset == *ROOT {
-            true => Err(Refusal::RootNotSealable {}),
-            false => self.assets.known(asset),
+        if *asset == *ROOT {
+            return Err(Refusal::RootNotSealable {});
         }
+        self.assets.known(asset)
     }
 
     /// Creates version 0 of the seal of `(asset, epoch)`.
@@ -142,11 +154,13 @@ impl Ledger {
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
         let handle = self.sealable(asset)?;
-        match self.rules_of(epoch) {
-            Rules::One => self.seal_v1(work, handle, epoch),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.seal_v2(work, handle, epoch),
-        }
-        .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
+        let seal = match self.rules_of(epoch) {
+            Rules::One => self.seal_v1(work, handle, epoch)?,
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.seal_v2(work, handle, epoch)?,
+        };
+
+        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        Ok(seal)
     }
 
     /// Creates the next version of the seal of `(asset, epoch)`.
@@ -157,11 +171,13 @@ impl Ledger {
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
         let handle = self.sealable(asset)?;
-        match self.rules_of(epoch) {
-            Rules::One => self.correct_v1(work, handle, epoch),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.correct_v2(work, handle, epoch),
-        }
-        .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
+        let seal = match self.rules_of(epoch) {
+            Rules::One => self.correct_v1(work, handle, epoch)?,
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.correct_v2(work, handle, epoch)?,
+        };
+
+        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        Ok(seal)
     }
 
     /// Seals all open journals of `epoch`, or only those `under` an asset.
@@ -179,12 +195,14 @@ impl Ledger {
                 handle => Some(self.subtree(handle, epoch)),
             },
         };
+
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
             Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
                 self.seal_epoch_v2(work, epoch, scope.as_ref())?
             }
         };
+
         match &scope {
             None => self.seal_progress.sealed_whole(epoch, &held),
             Some(scope) => {
@@ -196,6 +214,7 @@ impl Ledger {
                 self.seal_progress.sealed_part(epoch, is_in_scope, &held);
             }
         }
+
         Ok(Outcome::EpochSealed {
             index: work.index,
             seals: seals.into(),

@@ -1,4 +1,4 @@
-//! Books settlements.
+//! Books settlements. Each meter value becomes one statement between the meter and its upstream.
 
 use crate::log::event::Event;
 use crate::log::outcome::{Autoseal, Outcome};
@@ -16,6 +16,8 @@ impl Ledger {
         batch: &[Settlement],
     ) -> Result<Outcome, Refusal> {
         let first = work.next_position();
+
+        // Nothing is rolled back, so all values are checked before the first is booked.
         for settlement in batch {
             if settlement.meter == *ROOT {
                 return Err(Refusal::RootIsNoMeter {});
@@ -26,15 +28,33 @@ impl Ledger {
                 });
             }
         }
+
         self.fix_directions(work, batch.iter().map(|value| (&value.meter, value.epoch)));
         work.make_room(batch.len());
         for settlement in batch {
             self.book_settlement(work, settlement);
         }
+
+        // Seals come after all bookings. Otherwise a later value of this batch could be late for one of them.
+        let autoseals = self.autoseal(work, batch);
+
+        let count = u32::try_from(batch.len()).unwrap_or(u32::MAX);
+        Ok(Outcome::Settled {
+            index: work.index,
+            first,
+            count,
+            autoseals,
+        })
+    }
+
+    /// Creates the seals that a batch requests. A refused seal is reported, and doesn't refuse the batch.
+    fn autoseal(&mut self, work: &mut ApplyContext, batch: &[Settlement]) -> Vec<Autoseal> {
         let mut autoseals = Vec::new();
         for (settlement, place) in batch.iter().zip(0u32..) {
-            let Some(back) = settlement.autoseal else { continue };
-            let result = match settlement.epoch.earlier(back) {
+            let Some(epochs_back) = settlement.autoseal else {
+                continue;
+            };
+            let result = match settlement.epoch.earlier(epochs_back) {
                 Some(epoch) => self.seal(work, &settlement.meter, epoch),
                 None => Err(Refusal::OutOfRange {
                     figure: "autoseal".to_owned(),
@@ -45,15 +65,10 @@ impl Ledger {
                 result,
             });
         }
-        let count = u32::try_from(batch.len()).unwrap_or(u32::MAX);
-        Ok(Outcome::Settled {
-            index: work.index,
-            first,
-            count,
-            autoseals,
-        })
+        autoseals
     }
 
+    /// Books a checked meter value. An unknown meter becomes an asset.
     pub(crate) fn book_settlement(&mut self, work: &mut ApplyContext, settlement: &Settlement) {
         let meter = self.named(work, &settlement.meter);
         let links = self.links_in(meter, settlement.epoch);
@@ -61,6 +76,7 @@ impl Ledger {
         let (side, from, to) = self
             .safeguards
             .sides(rules, links, meter, settlement.consumption.get());
+
         let label = self.book_mut(settlement.epoch).labels.number(&settlement.label);
         let stored = Stored {
             id: work.next_id(),
@@ -71,6 +87,7 @@ impl Ledger {
             tag: Tag::Metered { meter: side, label },
             back: false,
         };
+
         let statement = self
             .append(settlement.epoch, stored)
             .statement(settlement.epoch, &stored);

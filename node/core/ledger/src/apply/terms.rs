@@ -2,6 +2,7 @@
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
 use std::ops::Bound;
@@ -33,22 +34,25 @@ impl Ledger {
 
     /// The epoch after the asset's newest sealed one; 0 if it has no seal.
     pub(crate) fn after_sealed(&self, asset: Handle) -> Epoch {
-        let live = self.epochs.iter().rev();
-        let sealed = live
-            .filter(|(_, book)| {
-                book.journals
-                    .get(asset)
-                    .is_some_and(|journal| journal.is_sealed())
-            })
-            .map(|(epoch, _)| *epoch)
-            .next();
+        let is_sealed = |book: &Book| {
+            book.journals
+                .get(asset)
+                .is_some_and(|journal| journal.is_sealed())
+        };
+        let mut newest_first = self.epochs.iter().rev();
+        let in_memory = newest_first
+            .find(|(_, book)| is_sealed(book))
+            .map(|(epoch, _)| *epoch);
+
         // In an archived epoch, every asset with statements is sealed, except the root.
-        let booked = self.assets.links(asset).booked().filter(|_| asset != ROOT_HANDLE);
-        let archived = booked.and_then(|_| {
+        let archived = if self.assets.links(asset).booked().is_some() && asset != ROOT_HANDLE {
             self.archived_epochs_of(asset, (Bound::Unbounded, Bound::Unbounded))
                 .next_back()
-        });
-        sealed.max(archived).map_or(Epoch::default(), after)
+        } else {
+            None
+        };
+
+        in_memory.max(archived).map_or(Epoch::default(), after)
     }
 
     /// The epoch after the asset's newest one with a statement. For a recently active asset it is at least the current epoch,
@@ -62,13 +66,14 @@ impl Ledger {
         let Some(newest) = newest.first() else {
             return Epoch::default();
         };
+
         let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
-        let now = self.now.get() / epoch_ms;
-        let lately = self.now.get().saturating_sub(LATE_MS) / epoch_ms;
-        let now = Epoch::new(now).unwrap_or_default();
-        match newest.get() >= lately {
-            true => after(*newest).max(now),
-            false => after(*newest),
+        let current = Epoch::new(self.now.get() / epoch_ms).unwrap_or_default();
+        let first_recent = self.now.get().saturating_sub(LATE_MS) / epoch_ms;
+        if newest.get() >= first_recent {
+            after(*newest).max(current)
+        } else {
+            after(*newest)
         }
     }
 

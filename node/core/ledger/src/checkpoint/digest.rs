@@ -5,6 +5,7 @@
 //!
 //! Stored certificates sign this digest. A later snapshot format must keep these bytes, or add a domain beside `checkpoint-state/v1`.
 
+use crate::apply::restore::ChecksumCheck;
 use crate::base::canonical::Canonical;
 use crate::base::units::Epoch;
 use crate::crypto::digest::{Digest, digest};
@@ -116,7 +117,7 @@ impl Ledger {
     /// The bytes can't be decoded.
     pub fn restore_unchecked(bytes: &[u8]) -> Result<(Ledger, DigestCache), SnapshotError> {
         let mut cache = DigestCache::default();
-        let ledger = Ledger::restore_with(bytes, false, &mut |epoch, book, bytes| {
+        let ledger = Ledger::restore_with(bytes, ChecksumCheck::Skip, &mut |epoch, book, bytes| {
             cache.insert(epoch, book, digest(BOOK_DOMAIN, bytes));
         })?;
         Ok((ledger, cache))
