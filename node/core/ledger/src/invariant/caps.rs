@@ -9,7 +9,7 @@ use crate::model::merit_order::{PartnerView, Reason};
 use std::collections::BTreeSet;
 
 impl InvariantChecker {
-    pub(super) fn caps(&mut self, events: &[Event]) -> Result<(), String> {
+    pub(super) fn check_caps(&mut self, events: &[Event]) -> Result<(), String> {
         for event in events {
             match event {
                 Event::ContractSet { contract } | Event::ContractSetFrom { contract, .. } => {
@@ -26,17 +26,14 @@ impl InvariantChecker {
                     self.ppas.insert(terms.id.clone(), ppa.clone());
                     self.dated = true;
                 }
-                Event::Sealed(sealed) if sealed.seal.standing.is_some() => self.totals(sealed)?,
+                // Only seals of rules 2 and later have a standing.
+                Event::Sealed(sealed) if sealed.seal.standing.is_some() => self.check_totals(sealed)?,
                 Event::Sealed(sealed) => {
                     // Skip the merit order check once terms vary by epoch, because the checker doesn't track their history.
                     if !self.dated {
-                        self.turns(sealed)?;
+                        self.check_turns(sealed)?;
                     }
-                    for turn in &sealed.turns {
-                        let (id, taken) = (turn.contract.clone(), turn.taken.wide());
-                        *self.booked.entry(id.clone()).or_default() += taken;
-                        *self.booked_in.entry((id, sealed.seal.epoch)).or_default() += taken;
-                    }
+                    self.record_turns(sealed);
                 }
                 _ => {}
             }
@@ -44,8 +41,18 @@ impl InvariantChecker {
         Ok(())
     }
 
+    /// Adds what a seal of rules 1 booked to its contracts' totals.
+    fn record_turns(&mut self, sealed: &Sealed) {
+        for turn in &sealed.turns {
+            let id = turn.contract.clone();
+            let taken = turn.taken.wide();
+            *self.booked.entry(id.clone()).or_default() += taken;
+            *self.booked_in.entry((id, sealed.seal.epoch)).or_default() += taken;
+        }
+    }
+
     /// Checks the bounds of rules 2, which apply to a contract's total in the epoch.
-    fn totals(&mut self, sealed: &Sealed) -> Result<(), String> {
+    fn check_totals(&mut self, sealed: &Sealed) -> Result<(), String> {
         let mut delivering = BTreeSet::new();
         // A reversed version is listed last, and returns its part of the lifetime cap to its successor.
         for served in sealed.seal.contracts.iter().rev() {
@@ -54,19 +61,23 @@ impl InvariantChecker {
             if total != 0 && !delivering.insert(ppa) {
                 return Err(format!("two versions of {ppa} deliver in {}", sealed.seal.id()));
             }
+
             let known = self.contracts.get(&served.contract);
             let terms = &known.ok_or("an unknown contract")?.terms;
-            let most = terms
+            let cap = terms
                 .load_max
                 .map_or(terms.energy, |max| max.min(terms.energy))
                 .wide();
+
+            // The seal states the epoch's total, which replaces that of its previous version.
             let here = (served.contract.clone(), sealed.seal.epoch);
             let before = self.booked_in.insert(here, total).unwrap_or(0);
-            let in_life = self.booked.entry(ppa.clone()).or_default();
-            *in_life += total - before;
-            let within = (0..=most).contains(&total)
+            let in_lifetime = self.booked.entry(ppa.clone()).or_default();
+            *in_lifetime += total - before;
+
+            let within = (0..=cap).contains(&total)
                 && (total == 0 || total >= terms.load_min.wide())
-                && terms.energy_total.is_none_or(|most| *in_life <= most.wide());
+                && terms.energy_total.is_none_or(|max| *in_lifetime <= max.wide());
             if !within || (total == 0) != served.reason.is_some() {
                 return Err(format!(
                     "{} has {served:?}, its terms are {terms:?}",
@@ -77,42 +88,42 @@ impl InvariantChecker {
         Ok(())
     }
 
-    /// Replays a seal's merit order from the contracts' terms and the bookings so far.
-    fn turns(&mut self, sealed: &Sealed) -> Result<(), String> {
-        let (asset, epoch) = (&sealed.seal.asset, sealed.seal.epoch);
+    /// Replays the merit order of a seal of rules 1, from the contracts' terms and the bookings so far.
+    fn check_turns(&self, sealed: &Sealed) -> Result<(), String> {
+        let epoch = sealed.seal.epoch;
         let mut due: Vec<&Contract> = self
             .contracts
             .values()
-            .filter(|c| c.terms.asset == *asset && c.served_in(epoch))
+            .filter(|contract| contract.terms.asset == sealed.seal.asset && contract.served_in(epoch))
             .collect();
         due.sort_by_key(|contract| (contract.priority, contract.terms.id.as_str()));
-        let walked: Vec<&ContractId> = sealed.turns.iter().map(|turn| &turn.contract).collect();
-        if walked != due.iter().map(|contract| &contract.terms.id).collect::<Vec<_>>() {
+
+        let order: Vec<&ContractId> = sealed.turns.iter().map(|turn| &turn.contract).collect();
+        let expected_order: Vec<&ContractId> = due.iter().map(|contract| &contract.terms.id).collect();
+        if order != expected_order {
             return Err(format!(
-                "{} served contracts in the order {walked:?}",
+                "{} served contracts in the order {order:?}",
                 sealed.seal.id()
             ));
         }
-        let listed: Vec<_> = sealed
-            .seal
-            .contracts
-            .iter()
-            .map(|s| (&s.contract, s.energy, s.reason))
+
+        let served = sealed.seal.contracts.iter();
+        let listed: Vec<_> = served
+            .map(|served| (&served.contract, served.energy, served.reason))
             .collect();
-        if listed
-            != sealed
-                .turns
-                .iter()
-                .map(|t| (&t.contract, t.taken, t.reason))
-                .collect::<Vec<_>>()
-        {
+        let turns = sealed
+            .turns
+            .iter()
+            .map(|turn| (&turn.contract, turn.taken, turn.reason));
+        if !turns.eq(listed.iter().copied()) {
             return Err(format!("{} lists {listed:?}", sealed.seal.id()));
         }
 
+        // What the owner has left to sell; negative if it has to buy.
         let mut left = i128::from(sealed.seal.position.get());
         for (turn, contract) in sealed.turns.iter().zip(due) {
             let taken = i128::from(turn.taken.get());
-            let expected = self.expected(contract, epoch, left, turn.partner);
+            let expected = self.expected_turn(contract, epoch, left, turn.partner);
             if (taken, turn.reason) != expected {
                 return Err(format!(
                     "{} took {:?} at its turn, expected {expected:?}",
@@ -126,6 +137,7 @@ impl InvariantChecker {
                     turn.contract, turn.booked
                 ));
             }
+
             left += if contract.terms.direction == Direction::To {
                 -taken
             } else {
@@ -135,7 +147,8 @@ impl InvariantChecker {
         Ok(())
     }
 
-    fn expected(
+    /// What a contract must take at its turn under rules 1, and the reason if that is nothing.
+    fn expected_turn(
         &self,
         contract: &Contract,
         epoch: Epoch,
@@ -143,25 +156,31 @@ impl InvariantChecker {
         partner: PartnerView,
     ) -> (i128, Option<Reason>) {
         let terms = &contract.terms;
-        let theirs = match partner {
+        let partner_position = match partner {
             PartnerView::Sealed {} => return (0, Some(Reason::PartnerSealed)),
             PartnerView::Open { position } => position.energy,
         };
+
         let in_epoch = self
             .booked_in
             .get(&(terms.id.clone(), epoch))
             .copied()
             .unwrap_or(0);
-        let in_life = self.booked.get(&terms.id).copied().unwrap_or(0);
+        let in_lifetime = self.booked.get(&terms.id).copied().unwrap_or(0);
         let mut limits = vec![i128::from(terms.energy.get()) - in_epoch];
         limits.extend(terms.load_max.map(|max| i128::from(max.get()) - in_epoch));
-        limits.extend(terms.energy_total.map(|total| i128::from(total.get()) - in_life));
+        limits.extend(
+            terms
+                .energy_total
+                .map(|total| i128::from(total.get()) - in_lifetime),
+        );
         if limits.iter().any(|limit| *limit <= 0) {
             return (0, Some(Reason::Fulfilled));
         }
+
         let (offer, need) = match terms.direction {
-            Direction::To => (left, -theirs),
-            Direction::From => (-left, theirs),
+            Direction::To => (left, -partner_position),
+            Direction::From => (-left, partner_position),
         };
         if terms.delivery != Delivery::Firm {
             limits.push(offer);
@@ -169,6 +188,7 @@ impl InvariantChecker {
         if terms.delivery == Delivery::Matched {
             limits.push(need);
         }
+
         match limits.into_iter().min().unwrap_or(0) {
             ..=0 => (0, Some(Reason::Exhausted)),
             least if least < i128::from(terms.load_min.get()) => (0, Some(Reason::BelowLoadMin)),

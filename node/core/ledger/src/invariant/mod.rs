@@ -45,13 +45,15 @@ pub struct InvariantChecker {
     seals: BTreeMap<SealRef, Digest>,
     /// The markets and epochs with a clearing.
     cleared: BTreeSet<(AssetId, Epoch)>,
-    /// Every contract as of its last event; its bookings are tracked in total and per epoch.
+    /// Every contract as of its last event.
     contracts: BTreeMap<ContractId, Contract>,
     /// The PPA of each later version.
     ppas: BTreeMap<ContractId, ContractId>,
     /// Whether contract terms differ between epochs.
     dated: bool,
+    /// The energy that each PPA has booked in its lifetime.
     booked: BTreeMap<ContractId, i128>,
+    /// The energy that each version of a contract has booked in each epoch.
     booked_in: BTreeMap<(ContractId, Epoch), i128>,
     /// The index of the last entry that set a rule.
     last_rule: u64,
@@ -102,33 +104,37 @@ impl InvariantChecker {
                 _ => {}
             }
         }
-        let named = |invariant: &'static str| {
+
+        let violation_of = |invariant: &'static str| {
             move |detail: String| Violation {
                 invariant,
                 index: applied.index,
                 detail,
             }
         };
-        self.caps(&applied.events)
-            .map_err(named("I5 (caps and merit order)"))?;
-        self.unique(ledger, applied, &sealed)
-            .map_err(named("I6 (one seal each)"))?;
+
+        self.check_caps(&applied.events)
+            .map_err(violation_of("I5 (caps and merit order)"))?;
+        self.check_unique(ledger, applied, &sealed)
+            .map_err(violation_of("I6 (one seal each)"))?;
+
         for epoch in &touched {
-            conservation::check(ledger, *epoch).map_err(named("I1 (conservation)"))?;
-            if !sealed.is_empty() && self.rules_stood_in(ledger, *epoch) {
+            conservation::check(ledger, *epoch).map_err(violation_of("I1 (conservation)"))?;
+            if !sealed.is_empty() && self.rules_unchanged_in(ledger, *epoch) {
                 self.upstreams +=
-                    upstream::check(ledger, *epoch).map_err(named("I4 (upstreams unchanged)"))?;
+                    upstream::check(ledger, *epoch).map_err(violation_of("I4 (upstreams unchanged)"))?;
             }
         }
+
         for event in &sealed {
-            closure::check(ledger, &event.seal).map_err(named("I3 (closure)"))?;
+            closure::check(ledger, &event.seal).map_err(violation_of("I3 (closure)"))?;
         }
-        self.prefixes(ledger, &touched, &sealed)
-            .map_err(named("I2 (sealed prefixes)"))
+        self.check_prefixes(ledger, &touched, &sealed)
+            .map_err(violation_of("I2 (sealed prefixes)"))
     }
 
     /// Whether no rule was set since the first statement of the epoch was booked.
-    fn rules_stood_in(&self, ledger: &Ledger, epoch: Epoch) -> bool {
+    fn rules_unchanged_in(&self, ledger: &Ledger, epoch: Epoch) -> bool {
         let first: Option<StatementId> = ledger.statements(epoch).next().map(|statement| statement.id);
         first.is_some_and(|first| self.last_rule < first.index)
     }

@@ -4,11 +4,14 @@ use super::InvariantChecker;
 use crate::base::units::Epoch;
 use crate::crypto::merkle;
 use crate::log::event::Sealed;
+use crate::model::asset::AssetId;
+use crate::model::seal::Seal;
+use crate::model::statement::Statement;
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
 impl InvariantChecker {
-    pub(super) fn prefixes(
+    pub(super) fn check_prefixes(
         &mut self,
         ledger: &Ledger,
         touched: &BTreeSet<Epoch>,
@@ -24,39 +27,59 @@ impl InvariantChecker {
                 return Err(format!("the sealed prefix of {asset}/{epoch} changed"));
             }
         }
+
         for event in sealed {
-            let (asset, epoch) = (&event.seal.asset, event.seal.epoch);
-            let journal = ledger.journal(asset, epoch).unwrap_or_default();
-            let mut previous = crate::Digest::ZERO;
-            for (record, version) in ledger.seals(asset, epoch).iter().zip(0u32..) {
-                if record.seal.version != version || record.seal.previous != previous {
-                    return Err(format!("{} is out of sequence", record.seal.id()));
-                }
-                previous = record.digest;
-            }
-            if ledger.seals(asset, epoch).last().map(|newest| newest.digest) == Some(event.digest) {
-                let covered = usize::try_from(event.seal.watermark).unwrap_or(usize::MAX);
-                let prefix = journal
-                    .statements
-                    .get(..covered)
-                    .ok_or("a watermark beyond the journal")?;
-                if journal.watermark != covered {
-                    return Err(format!(
-                        "{} covers {covered}, the journal says {}",
-                        event.seal.id(),
-                        journal.watermark
-                    ));
-                }
-                let leaves: Vec<_> = prefix.iter().map(|statement| statement.digest()).collect();
-                if merkle::root(&leaves) != event.seal.root {
-                    return Err(format!(
-                        "{} has a root that doesn't match its statements",
-                        event.seal.id()
-                    ));
-                }
-                self.prefixes.insert((asset.clone(), epoch), prefix.to_vec());
+            let seal = &event.seal;
+            check_versions(ledger, &seal.asset, seal.epoch)?;
+
+            // One entry may seal an asset several times, and the journal's watermark is that of the newest seal.
+            let newest = ledger
+                .seals(&seal.asset, seal.epoch)
+                .last()
+                .map(|newest| newest.digest);
+            if newest == Some(event.digest) {
+                let prefix = sealed_prefix(ledger, seal)?;
+                self.prefixes.insert((seal.asset.clone(), seal.epoch), prefix);
             }
         }
         Ok(())
     }
+}
+
+/// Checks that an asset's seals in an epoch are numbered from 0, and that each names its predecessor.
+fn check_versions(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> Result<(), String> {
+    let mut previous = crate::Digest::ZERO;
+    for (record, version) in ledger.seals(asset, epoch).iter().zip(0u32..) {
+        if record.seal.version != version || record.seal.previous != previous {
+            return Err(format!("{} is out of sequence", record.seal.id()));
+        }
+        previous = record.digest;
+    }
+    Ok(())
+}
+
+/// Returns the statements that a journal's newest seal covers, after checking its watermark and root against them.
+fn sealed_prefix(ledger: &Ledger, seal: &Seal) -> Result<Vec<Statement>, String> {
+    let journal = ledger.journal(&seal.asset, seal.epoch).unwrap_or_default();
+    let covered = usize::try_from(seal.watermark).unwrap_or(usize::MAX);
+    let prefix = journal
+        .statements
+        .get(..covered)
+        .ok_or("a watermark beyond the journal")?;
+    if journal.watermark != covered {
+        return Err(format!(
+            "{} covers {covered}, the journal says {}",
+            seal.id(),
+            journal.watermark
+        ));
+    }
+
+    let leaves: Vec<_> = prefix.iter().map(|statement| statement.digest()).collect();
+    if merkle::root(&leaves) != seal.root {
+        return Err(format!(
+            "{} has a root that doesn't match its statements",
+            seal.id()
+        ));
+    }
+    Ok(prefix.to_vec())
 }

@@ -1,12 +1,13 @@
 //! I6: each `(asset, epoch, version)` has exactly one seal with one digest, and the seal is in its entry's block. Likewise for clearings.
 
 use super::InvariantChecker;
+use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
 use crate::log::event::{Event, Sealed};
 use crate::state::ledger::{Applied, Ledger};
 
 impl InvariantChecker {
-    pub(super) fn unique(
+    pub(super) fn check_unique(
         &mut self,
         ledger: &Ledger,
         applied: &Applied,
@@ -25,10 +26,13 @@ impl InvariantChecker {
                 return Err(format!("{id} was made twice"));
             }
         }
+
+        // A block's leaves are the entry's clearings, and then its seals.
         let mut leaves = Vec::new();
         for event in &applied.events {
             if let Event::Cleared(cleared) = event {
-                let (market, epoch) = (&cleared.clearing.market, cleared.clearing.epoch);
+                let market = &cleared.clearing.market;
+                let epoch = cleared.clearing.epoch;
                 if !self.cleared.insert((market.clone(), epoch)) {
                     return Err(format!("the book of {market}/{epoch} was cleared twice"));
                 }
@@ -36,22 +40,30 @@ impl InvariantChecker {
             }
         }
         leaves.extend(sealed.iter().map(|event| event.digest));
-        match &applied.block {
-            None if leaves.is_empty() => Ok(()),
-            None => Err("seals without a block".to_owned()),
-            Some(header) => {
-                let counted = usize::try_from(header.count) == Ok(leaves.len());
-                if !counted || merkle::root(&leaves) != header.root {
-                    return Err("the block's root is not that of its seals".to_owned());
-                }
-                if leaves.is_empty() && !(applied.answers.is_empty() && applied.attestations.is_empty()) {
-                    return Err("requests or signatures made an empty block".to_owned());
-                }
-                if header.previous != std::mem::replace(&mut self.head, header.digest()) {
-                    return Err("the block does not follow the one before".to_owned());
-                }
-                Ok(())
+        self.check_block(applied, &leaves)
+    }
+
+    /// Checks that an entry's block has exactly these leaves, and follows the previous block.
+    fn check_block(&mut self, applied: &Applied, leaves: &[Digest]) -> Result<(), String> {
+        let Some(header) = &applied.block else {
+            if leaves.is_empty() {
+                return Ok(());
             }
+            return Err("seals without a block".to_owned());
+        };
+
+        let is_count_right = usize::try_from(header.count) == Ok(leaves.len());
+        if !is_count_right || merkle::root(leaves) != header.root {
+            return Err("the block's root is not that of its seals".to_owned());
         }
+        if leaves.is_empty() && !(applied.answers.is_empty() && applied.attestations.is_empty()) {
+            return Err("requests or signatures made an empty block".to_owned());
+        }
+
+        let previous = std::mem::replace(&mut self.head, header.digest());
+        if header.previous != previous {
+            return Err("the block does not follow the one before".to_owned());
+        }
+        Ok(())
     }
 }

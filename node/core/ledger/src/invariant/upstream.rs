@@ -15,41 +15,19 @@ pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<u64, String> {
     let statements: Vec<Statement> = ledger.statements(epoch).collect();
     for top in ledger.assets() {
         let below = descendants(ledger, &top.id);
-        if below.is_empty()
-            || !below
-                .iter()
-                .all(|asset| holds(ledger, epoch, &top.id, &below, asset))
-        {
+        let is_premise_met = below
+            .iter()
+            .all(|asset| meets_premise(ledger, epoch, &top.id, &below, asset));
+        if below.is_empty() || !is_premise_met {
             continue;
         }
-        let (mut arrived, mut due) = (0i128, 0i128);
-        for statement in &statements {
-            let energy = i128::from(statement.energy.get());
-            let leaves = below.contains(&statement.from);
-            let enters = below.contains(&statement.to);
-            if matches!(statement.kind_name(), KindName::Contract | KindName::Market) {
-                due += if enters && !leaves { energy } else { 0 };
-                due -= if leaves && !enters { energy } else { 0 };
-            } else {
-                arrived += if leaves && statement.to == top.id {
-                    energy
-                } else {
-                    0
-                };
-                arrived -= if enters && statement.from == top.id {
-                    energy
-                } else {
-                    0
-                };
-            }
-            if let Some(meter) = statement.meter().filter(|meter| below.contains(*meter)) {
-                due += if statement.from == *meter { energy } else { -energy };
-            }
-        }
+
         checked += 1;
-        if arrived != due {
+        let arrived = net_inflow(&statements, &top.id, &below);
+        let expected = expected_inflow(&statements, &below);
+        if arrived != expected {
             return Err(format!(
-                "{arrived} Wh arrived at {} in epoch {epoch}, expected {due}",
+                "{arrived} Wh arrived at {} in epoch {epoch}, expected {expected}",
                 top.id
             ));
         }
@@ -57,8 +35,56 @@ pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<u64, String> {
     Ok(checked)
 }
 
+fn is_trade(statement: &Statement) -> bool {
+    matches!(statement.kind_name(), KindName::Contract | KindName::Market)
+}
+
+/// The energy that `top` received from its descendants, less what it gave them, without trades.
+fn net_inflow(statements: &[Statement], top: &AssetId, below: &BTreeSet<AssetId>) -> i128 {
+    let mut net = 0;
+    for statement in statements.iter().filter(|statement| !is_trade(statement)) {
+        let energy = i128::from(statement.energy.get());
+        if statement.to == *top && below.contains(&statement.from) {
+            net += energy;
+        }
+        if statement.from == *top && below.contains(&statement.to) {
+            net -= energy;
+        }
+    }
+    net
+}
+
+/// The descendants' metered net, plus what they bought from other assets, minus what they sold to them.
+fn expected_inflow(statements: &[Statement], below: &BTreeSet<AssetId>) -> i128 {
+    let mut net = 0;
+    for statement in statements {
+        let energy = i128::from(statement.energy.get());
+
+        // A trade between two descendants cancels out.
+        if is_trade(statement) {
+            if below.contains(&statement.to) {
+                net += energy;
+            }
+            if below.contains(&statement.from) {
+                net -= energy;
+            }
+        }
+
+        if let Some(meter) = statement.meter().filter(|meter| below.contains(*meter)) {
+            net += if statement.from == *meter { energy } else { -energy };
+        }
+    }
+    net
+}
+
 /// Whether the premise holds for one descendant.
-fn holds(ledger: &Ledger, epoch: Epoch, top: &AssetId, below: &BTreeSet<AssetId>, asset: &AssetId) -> bool {
+fn meets_premise(
+    ledger: &Ledger,
+    epoch: Epoch,
+    top: &AssetId,
+    below: &BTreeSet<AssetId>,
+    asset: &AssetId,
+) -> bool {
     let within =
         |upstream: &Option<AssetId>| upstream.as_ref().is_some_and(|u| u == top || below.contains(u));
     let rule = ledger.asset(asset).map(|asset: &Asset| &asset.rule);

@@ -166,7 +166,7 @@ impl Ledger {
             let statement = self.book_draft(work, epoch, draft);
             work.event(Event::Booked { statement });
         }
-        self.spend(epoch, &plan.drafts);
+        self.note_lifetime_use(epoch, &plan.drafts);
     }
 
     /// The assets that need closing. Of the assets without open statements, only those in `unsettled` are examined, if that set is

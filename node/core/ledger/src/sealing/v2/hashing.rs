@@ -14,7 +14,7 @@ use crate::state::symbols::SymbolTable;
 use std::sync::Arc;
 
 /// The most seals that are hashed together. They are few enough for their statements to be still in the processor's cache.
-pub(super) const BATCH: usize = 64;
+pub(super) const MAX_BATCH: usize = 64;
 
 /// An asset whose closing is booked, and whose seal still lacks its watermark and root.
 pub(super) struct Closing {
@@ -33,6 +33,8 @@ impl Ledger {
         if pending.is_empty() {
             return;
         }
+
+        // First hash the journals, because a seal's digest covers its journal's Merkle root.
         let book = Arc::make_mut(self.epochs.entry(epoch));
         let symbols = SymbolTable {
             assets: self.assets.records(),
@@ -42,8 +44,10 @@ impl Ledger {
         let assets = pending.iter().map(|closing| closing.asset);
         let trees = Vec::from_iter(book.forest(epoch, assets, symbols, &mut self.leaves).finish());
         for (Closing { seal, .. }, (frontier, root)) in pending.iter_mut().zip(&trees) {
-            (seal.watermark, seal.root) = (frontier.len(), *root);
+            seal.watermark = frontier.len();
+            seal.root = *root;
         }
+
         let digests = digest_each(pending, |closing, out| closing.seal.write_preimage(out));
         for ((closing, (frontier, _)), digest) in pending.drain(..).zip(trees).zip(digests) {
             let seal = Arc::new(closing.seal);
@@ -56,6 +60,7 @@ impl Ledger {
             };
             let journal = book.journals.filled(closing.asset, Journal::of);
             journal.seal(record, closing.balance, frontier);
+
             work.seals.push(digest);
             work.event(Event::Sealed(Arc::new(Sealed {
                 seal,

@@ -18,19 +18,13 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     /// A meter's values under a label.
-    Metered {
-        label: u32,
-    },
+    Metered { label: u32 },
     /// Energy that passed through the asset. `net` is set if it offsets the asset's own metered flow.
-    Residual {
-        net: bool,
-    },
-    Contract {
-        contract: u32,
-    },
-    Counter {
-        contract: u32,
-    },
+    Residual { net: bool },
+    /// A trade between a contract's owner and its partner.
+    Contract { contract: u32 },
+    /// The mirror of that trade, between the owner and its upstream.
+    Counter { contract: u32 },
     /// The backed part of the asset's fill.
     Market,
 }
@@ -52,18 +46,33 @@ pub(crate) struct Postings {
 }
 
 /// The maximum number of postings that are searched linearly.
-const FEW: usize = 16;
+const MAX_LINEAR_SEARCH: usize = 16;
 
 /// The summary of an asset's journal.
 #[derive(Debug, Default)]
 pub(crate) struct Account {
     pub(crate) postings: Postings,
     /// The asset's flows, excluding its own residual, contract, counter and market statements.
-    pub(crate) figures: AssetFlows,
-    /// The part of `figures` past the watermark.
+    pub(crate) flows: AssetFlows,
+    /// The part of `flows` past the watermark.
     pub(crate) open: AssetFlows,
     /// The bookings of the asset's contracts past the watermark, one per statement.
-    pub(crate) traded: SmallVec<[(u32, i128); 4]>,
+    pub(crate) traded: SmallVec<[Traded; 4]>,
+}
+
+/// Energy that was booked under a version of a contract; negative if it was reversed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Traded {
+    pub(crate) contract: u32,
+    pub(crate) energy: i128,
+}
+
+/// Where a statement in an asset's flows comes from.
+#[derive(Clone, Copy)]
+enum Origin {
+    OwnMeter,
+    /// Another asset booked it.
+    Foreign,
 }
 
 /// A statement that is not booked yet.
@@ -74,6 +83,7 @@ pub(crate) struct Draft {
     pub(crate) energy: Wh,
     pub(crate) co2: GramsCo2,
     pub(crate) tag: Tag,
+    /// Whether it reverses a part of its posting, and so runs in the opposite direction.
     pub(crate) back: bool,
 }
 
@@ -84,24 +94,28 @@ impl Ledger {
         let Some((book, journal)) = self.journal_of(asset, epoch) else {
             return account;
         };
+
         for (place, number) in journal.entries().iter().enumerate() {
             let stored = book.statements.get(*number);
-            let open = place >= journal.watermark();
-            match self.own_posting(asset, &stored) {
-                Some(posting) => {
-                    let mix = EnergyCo2::new(stored.energy, stored.co2);
-                    account
-                        .postings
-                        .add(posting, if stored.back { -mix } else { mix });
-                    match posting.subject {
-                        Subject::Contract { contract } if open => {
-                            account.traded.push((contract, stored.signed()));
-                        }
-                        Subject::Metered { .. } => account.take_in(asset, &stored, true, open),
-                        _ => {}
-                    }
+            let is_open = place >= journal.watermark();
+            let Some(posting) = self.own_posting(asset, &stored) else {
+                account.add_to_flows(asset, &stored, Origin::Foreign, is_open);
+                continue;
+            };
+
+            let amount = EnergyCo2::new(stored.energy, stored.co2);
+            account
+                .postings
+                .add(posting, if stored.back { -amount } else { amount });
+
+            // Of its own postings, only the metered ones are flows. The others are computed from the flows.
+            match posting.subject {
+                Subject::Metered { .. } => account.add_to_flows(asset, &stored, Origin::OwnMeter, is_open),
+                Subject::Contract { contract } if is_open => {
+                    let energy = stored.signed();
+                    account.traded.push(Traded { contract, energy });
                 }
-                None => account.take_in(asset, &stored, false, open),
+                _ => {}
             }
         }
         account
@@ -117,6 +131,7 @@ impl Ledger {
             let ppa = self.contracts.ppa_of(contract);
             self.assets.get(asset).contracts.binary_search(&ppa).is_ok()
         };
+
         let (own, subject) = match stored.tag {
             Tag::Metered { meter, label } => (at(meter), Subject::Metered { label }),
             Tag::Closing { by, net } => (at(by), Subject::Residual { net }),
@@ -126,6 +141,8 @@ impl Ledger {
             // Only rules 1 book statements with this tag.
             Tag::Residual => return None,
         };
+
+        // A reversal belongs to the posting in the opposite direction.
         let (from, to) = if stored.back {
             (stored.to, stored.from)
         } else {
@@ -136,50 +153,53 @@ impl Ledger {
 }
 
 impl Account {
-    /// Adds a statement to the figures. `own` is true if it is from the asset's own meter.
-    fn take_in(&mut self, asset: Handle, stored: &Stored, own: bool, open: bool) {
-        let coming_in = stored.to == asset;
-        let mix = EnergyCo2::new(stored.energy, stored.co2);
-        let undoes = match stored.tag {
+    /// Adds a statement to `flows`, and also to `open` if it is past the watermark.
+    fn add_to_flows(&mut self, asset: Handle, stored: &Stored, origin: Origin, is_open: bool) {
+        let is_incoming = stored.to == asset;
+        let is_reversal = match stored.tag {
             // Trades always count in the inflow, so an outgoing one reduces it.
-            Tag::Contract { .. } | Tag::Market { .. } => !coming_in,
+            Tag::Contract { .. } | Tag::Market { .. } => !is_incoming,
+            // These offset another statement by their nature, unless they are reversed themselves.
             Tag::Counter { .. } | Tag::Closing { net: true, .. } => !stored.back,
             _ => stored.back,
         };
-        for figures in [Some(&mut self.figures), open.then_some(&mut self.open)]
-            .into_iter()
-            .flatten()
-        {
-            let mix_of = match (own, coming_in != undoes) {
-                (true, true) => &mut figures.used,
-                (true, false) => &mut figures.made,
-                (false, true) => &mut figures.got,
-                (false, false) => &mut figures.gave,
-            };
-            match undoes {
-                false => *mix_of += mix,
-                true => *mix_of -= mix,
-            }
+
+        // A reversal reduces the flow of the opposite direction.
+        let is_inflow = is_incoming != is_reversal;
+        let amount = EnergyCo2::new(stored.energy, stored.co2);
+        let change = if is_reversal { -amount } else { amount };
+        let add_to = |flows: &mut AssetFlows| match origin {
+            Origin::OwnMeter if is_inflow => flows.used += change,
+            Origin::OwnMeter => flows.made += change,
+            Origin::Foreign if is_inflow => flows.got += change,
+            Origin::Foreign => flows.gave += change,
+        };
+
+        add_to(&mut self.flows);
+        if is_open {
+            add_to(&mut self.open);
         }
     }
 }
 
 impl Postings {
     fn place(&self, posting: &Posting) -> Option<usize> {
-        match self.all.len() <= FEW {
-            true => self.all.iter().position(|(known, _)| known == posting),
-            false => self.places.get(posting).copied(),
+        if self.all.len() <= MAX_LINEAR_SEARCH {
+            self.all.iter().position(|(known, _)| known == posting)
+        } else {
+            self.places.get(posting).copied()
         }
     }
 
     /// Adds to a posting.
-    pub(crate) fn add(&mut self, posting: Posting, mix: EnergyCo2) {
+    pub(crate) fn add(&mut self, posting: Posting, amount: EnergyCo2) {
         if let Some(place) = self.place(&posting) {
-            self.all[place].1 += mix;
+            self.all[place].1 += amount;
             return;
         }
-        self.all.push((posting, mix));
-        if self.all.len() > FEW {
+
+        self.all.push((posting, amount));
+        if self.all.len() > MAX_LINEAR_SEARCH {
             let new = self.all.iter().enumerate().skip(self.places.len());
             self.places
                 .extend(new.map(|(place, (posting, _))| (*posting, place)));
@@ -187,7 +207,7 @@ impl Postings {
     }
 
     /// A posting's amount, if it exists.
-    pub(crate) fn has(&self, posting: &Posting) -> Option<EnergyCo2> {
+    pub(crate) fn amount(&self, posting: &Posting) -> Option<EnergyCo2> {
         self.place(posting).map(|place| self.all[place].1)
     }
 
@@ -204,12 +224,14 @@ impl Postings {
         target: EnergyCo2,
         terms: Option<&Terms>,
     ) -> Result<Option<Draft>, OutOfRange> {
-        let has = self.has(posting).unwrap_or_default();
-        let more = target - has;
-        if more == EnergyCo2::default() {
+        let booked = self.amount(posting).unwrap_or_default();
+        let difference = target - booked;
+        if difference == EnergyCo2::default() {
             return Ok(None);
         }
-        let back = more.energy < 0;
+
+        // A statement's energy is never negative, so a reduction is booked in the opposite direction.
+        let back = difference.energy < 0;
         let (from, to) = if back {
             (posting.to, posting.from)
         } else {
@@ -220,6 +242,7 @@ impl Postings {
         } else {
             MeterSide::To
         };
+
         let tag = match posting.subject {
             Subject::Metered { label } => Tag::Metered { meter: by, label },
             Subject::Residual { net } => Tag::Closing { by, net },
@@ -227,19 +250,20 @@ impl Postings {
             Subject::Market => Tag::Market { member: by },
             Subject::Contract { contract } => {
                 let value = |energy: i128| terms.map_or(0, |terms| value(terms, energy));
-                let worth = value(target.energy) - value(has.energy);
+                let worth = value(target.energy) - value(booked.energy);
                 MicroCurrency::new(worth)?;
                 // Both values are rounded, so they differ by at most 1.
-                let odd = i8::try_from(worth - value(more.energy)).unwrap_or(0);
+                let odd = i8::try_from(worth - value(difference.energy)).unwrap_or(0);
                 Tag::Contract { contract, odd }
             }
         };
-        let mix = if back { -more } else { more };
+
+        let amount = if back { -difference } else { difference };
         Ok(Some(Draft {
             from,
             to,
-            energy: Wh::new(mix.energy)?,
-            co2: GramsCo2::new(mix.co2)?,
+            energy: Wh::new(amount.energy)?,
+            co2: GramsCo2::new(amount.co2)?,
             tag,
             back,
         }))
@@ -248,7 +272,7 @@ impl Postings {
 
 impl Posting {
     /// A zero statement, which records that the meter reported zero.
-    pub(crate) fn nothing(&self, meter: Handle) -> Draft {
+    pub(crate) fn zero_statement(&self, meter: Handle) -> Draft {
         let label = match self.subject {
             Subject::Metered { label } => label,
             _ => 0,
