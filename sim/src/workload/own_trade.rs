@@ -1,4 +1,8 @@
 //! The clients of a scenario's own trade. Unlike the others they never give a request up, so faults can't change the final bills.
+//!
+//! They create the upstreams, and then the PPAs. A client at each node then reports and seals the epochs in order, however late it is.
+//! It stays at that node until the faults end, unless the node is removed, damaged or made to compute wrongly. Once everything is
+//! confirmed, every epoch is sealed again, and every healthy node must return the same final bill for each meter.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
