@@ -103,6 +103,30 @@ fn invoices_and_bills_with_versions_verify() {
 }
 
 #[test]
+fn a_sellers_invoices_verify_with_either_partys_proof() {
+    with_archives(&fixtures_since([0, 10, 0], "invoice.tar.gz"), |user| {
+        for number in [1, 2] {
+            for proof in [
+                format!("{number}.proof.json"),
+                format!("own-{number}.proof.json.gz"),
+            ] {
+                verify(
+                    user,
+                    &format!("{proof} {number}.html --strict --genesis genesis.json"),
+                    0,
+                );
+            }
+        }
+
+        // The first invoice is changed by a cent.
+        let page = read(user, "1.html");
+        assert!(page.contains("0.20"), "{page}");
+        fs::write(user.dir.join("1.html"), page.replace("0.20", "0.21")).expect("the page is written");
+        verify(user, "1.proof.json 1.html --genesis genesis.json", 1);
+    });
+}
+
+#[test]
 fn bills_verify_with_their_documents() {
     with_documents(|user| {
         for files in [

@@ -10,7 +10,7 @@ mkdir -p "$fixture"
 RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps --target-dir target/paths
 python3 -B tests/compat/paths.py target/paths/doc
 KEEP=$1 cargo test --workspace --test tests compat::keep_ -- --ignored
-for script in parties community market forward resend unfinished cleared compact simulator; do
+for script in parties community market forward resend unfinished cleared compact invoice simulator; do
     "tests/compat/$script.sh" "${GRIDSEAL_BINARY:-target/debug/gridseal}" "$fixture"
 done
 [ ! -e "$fixture/client.txt" ] || touch "$fixture/differences.txt"
