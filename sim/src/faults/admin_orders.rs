@@ -2,8 +2,8 @@
 //! upgrades. Each class has its own random stream.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
+use super::class::{Bounds, Class};
 use super::{Fault, Plan};
 use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
@@ -13,163 +13,216 @@ const MIN_VOTERS: usize = 3;
 /// The maximum number of voters.
 const MAX_VOTERS: usize = 7;
 
+/// The classes, each with the percentage of the seeds that have it. Simultaneous steps are injected in this order.
+const CLASSES: &[Class] = &[
+    Class::new("membership", 50, membership_changes),
+    Class::new("changes cut short", 40, crashes_at_changes),
+    Class::new("transfers", 50, transfers),
+    Class::new("snapshots", 50, snapshots),
+    Class::new("rolling restart", 30, rolling_restart),
+    Class::new("keys", 50, key_rotation),
+    Class::new("newer builds", 30, newer_build),
+];
+
 /// Adds this seed's admin operations to a plan.
 pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     if nodes < 3 {
         return;
     }
-    let start_ms = 3_000.min(end_ms / 4);
-    let last = end_ms.saturating_sub(1).max(start_ms);
+
+    let bounds = Bounds::new(nodes, end_ms);
+    for class in CLASSES {
+        class.add_to(plan, seed, "operations", bounds);
+    }
+}
+
+fn crashes_at_changes(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    for _ in 0..rng.within(1..=3) {
+        plan.add(bounds.draw_time(rng), Fault::CrashAtChange);
+    }
+}
+
+fn transfers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    for _ in 0..rng.within(1..=4) {
+        let at = bounds.draw_time(rng);
+        let node = bounds.draw_node(rng);
+        plan.add(at, Fault::Transfer(node));
+    }
+}
+
+fn snapshots(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    for _ in 0..rng.within(1..=4) {
+        let at = bounds.draw_time(rng);
+        let node = bounds.draw_node(rng);
+        plan.add(at, Fault::Snapshot(node));
+    }
+}
+
+fn rolling_restart(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let mut at = bounds.draw_time(rng);
+    for node in 1..=bounds.nodes {
+        plan.add(at.min(bounds.last_ms), Fault::Restart(node));
+        at += rng.within(500..=4_000);
+    }
+}
+
+fn key_rotation(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let at = bounds.draw_time(rng);
+    let node = bounds.draw_node(rng);
+    plan.add(at, Fault::RotateKey(node));
+
+    // Until the restart, the node keeps signing with the old key.
+    let restarted = (at + rng.within(0..=5_000)).min(bounds.last_ms);
+    plan.add(restarted, Fault::Restart(node));
+}
+
+fn newer_build(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let at = bounds.draw_time(rng);
+    let node = bounds.draw_node(rng);
+    let until = bounds.draw_after(rng, at, 500..=10_000);
+
+    plan.add(at, Fault::NewerBuild(node, true));
+    plan.add(until, Fault::NewerBuild(node, false));
+}
+
+/// Generates a sequence of membership changes, which may overlap. It keeps between three and seven voters, and some of the founders.
+fn membership_changes(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     // A lost disk costs one voter, and new nodes may not have caught up when founders are removed.
     let min_founders = if plan.at_risk().is_empty() {
         MIN_VOTERS - 1
     } else {
         MIN_VOTERS
     };
-    let steps = &mut plan.steps;
-    let draw = |class: &str, percent: u32, add: &mut dyn FnMut(&mut Rng)| {
-        let rng = &mut Rng::fork(seed, &format!("operations of class {class}"));
-        if rng.chance(PerMillion::percent(percent)) {
-            add(rng);
-        }
-    };
-    draw("membership", 50, &mut |rng| {
-        membership(rng, nodes, min_founders, start_ms..=last, steps);
-    });
-    draw("changes cut short", 40, &mut |rng| {
-        for _ in 0..rng.within(1..=3) {
-            steps.push((rng.within(start_ms..=last), Fault::CrashAtChange));
-        }
-    });
-    draw("transfers", 50, &mut |rng| {
-        for _ in 0..rng.within(1..=4) {
-            steps.push((
-                rng.within(start_ms..=last),
-                Fault::Transfer(rng.within(1..=nodes)),
-            ));
-        }
-    });
-    draw("snapshots", 50, &mut |rng| {
-        for _ in 0..rng.within(1..=4) {
-            steps.push((
-                rng.within(start_ms..=last),
-                Fault::Snapshot(rng.within(1..=nodes)),
-            ));
-        }
-    });
-    draw("rolling restart", 30, &mut |rng| {
-        let mut at = rng.within(start_ms..=last);
-        for node in 1..=nodes {
-            steps.push((at.min(last), Fault::Restart(node)));
-            at += rng.within(500..=4_000);
-        }
-    });
-    draw("keys", 50, &mut |rng| {
-        let at = rng.within(start_ms..=last);
-        let node = rng.within(1..=nodes);
-        steps.push((at, Fault::RotateKey(node)));
-        // Until the restart, the node keeps signing with the old key.
-        steps.push(((at + rng.within(0..=5_000)).min(last), Fault::Restart(node)));
-    });
-    draw("newer builds", 30, &mut |rng| {
-        let at = rng.within(start_ms..=last);
-        let node = rng.within(1..=nodes);
-        steps.push((at, Fault::NewerBuild(node, true)));
-        let back = (at + rng.within(500..=10_000)).min(end_ms);
-        steps.push((back, Fault::NewerBuild(node, false)));
-    });
-}
-
-/// Generates a sequence of membership changes, which may overlap. It keeps between three and seven voters, and at least `min_founders`
-/// of the founders.
-fn membership(
-    rng: &mut Rng,
-    nodes: u64,
-    min_founders: usize,
-    span: RangeInclusive<u64>,
-    steps: &mut Vec<(u64, Fault)>,
-) {
-    let (start_ms, last_ms) = (*span.start(), *span.end());
-    let mut voters: BTreeSet<u64> = (1..=nodes).collect();
-    let mut founders = voters.len();
-    let mut learners = BTreeSet::new();
-    let mut next = nodes + 1;
-    // After `RemoveLeader` the remaining members are unknown, so no later removal names a node.
-    let mut members_known = true;
     // Some seeds mostly grow, some mostly shrink.
     let grows = PerMillion::percent(*rng.pick(&[25, 50, 75]));
-    let mut at = rng.within(start_ms..=last_ms);
-    let first = at;
+    let first_at = bounds.draw_time(rng);
+
+    let mut members = Members::new(bounds);
+    let mut at = first_at;
     for _ in 0..rng.within(1..=6) {
-        if at > last_ms {
+        let can_shrink = members.voters.len() > MIN_VOTERS && members.founders > min_founders;
+        let can_grow = members.voters.len() < MAX_VOTERS;
+        if at > bounds.last_ms || (!can_shrink && !can_grow) {
             break;
         }
-        let at_minimum = voters.len() <= MIN_VOTERS || founders <= min_founders;
-        if at_minimum && voters.len() >= MAX_VOTERS {
-            break;
-        }
-        if at_minimum || (voters.len() < MAX_VOTERS && rng.chance(grows)) {
-            join(rng, next, at, last_ms, steps);
-            // Some learners stay learners.
-            if rng.chance(PerMillion::percent(75)) {
-                let promoted = (at + rng.within(0..=5_000)).min(last_ms);
-                steps.push((promoted, Fault::Promote(next)));
-                voters.insert(next);
-            } else {
-                learners.insert(next);
-            }
-            next += 1;
-        } else if !members_known || rng.chance(PerMillion::percent(30)) {
-            steps.push((at, Fault::RemoveLeader));
-            voters.pop_last();
-            founders -= 1;
-            members_known = false;
+
+        if !can_shrink || (can_grow && rng.chance(grows)) {
+            members.add_node(plan, rng, at);
+        } else if !members.are_known || rng.chance(PerMillion::percent(30)) {
+            members.remove_leader(plan, at);
         } else {
-            let all: Vec<u64> = voters.union(&learners).copied().collect();
-            // Favour nodes that joined, since there are few of them.
-            let joined: Vec<u64> = all.iter().copied().filter(|node| *node > nodes).collect();
-            let node = match joined.is_empty() || rng.chance(PerMillion::percent(60)) {
-                true => *rng.pick(&all),
-                false => *rng.pick(&joined),
-            };
-            remove(rng, node, at, last_ms, steps);
-            founders -= usize::from(node <= nodes);
-            voters.remove(&node);
-            learners.remove(&node);
+            members.remove_node(plan, rng, at);
         }
         at += rng.within(300..=6_000);
     }
-    let founders: Vec<u64> = voters.into_iter().filter(|node| *node <= nodes).collect();
+
+    // Sometimes a founder is down during the changes. If their log entries are purged by the time it returns, it learns the
+    // membership from a snapshot.
+    let founders: Vec<u64> = members
+        .voters
+        .into_iter()
+        .filter(|node| *node <= bounds.nodes)
+        .collect();
     if rng.chance(PerMillion::percent(35)) && !founders.is_empty() {
-        miss_changes(*rng.pick(&founders), first, at.min(last_ms), steps);
+        let node = *rng.pick(&founders);
+        plan.add(first_at.saturating_sub(1), Fault::crash(node, None));
+        plan.add(at.min(bounds.last_ms), Fault::Start(node));
     }
 }
 
-/// Keeps a founder down during the membership changes. If their log entries are purged by the time it returns, it learns the membership
-/// from a snapshot.
-fn miss_changes(node: u64, from: u64, until: u64, steps: &mut Vec<(u64, Fault)>) {
-    steps.push((from.saturating_sub(1), Fault::crash(node, None)));
-    steps.push((until, Fault::Start(node)));
+/// The members that the cluster has after the changes that are planned so far.
+struct Members {
+    bounds: Bounds,
+    voters: BTreeSet<u64>,
+    learners: BTreeSet<u64>,
+    /// How many founders are left at least.
+    founders: usize,
+    /// The id of the next node that joins.
+    next_id: u64,
+    /// After `RemoveLeader` only the number of voters is known, so no later removal names a node.
+    are_known: bool,
 }
 
-/// Adds a node, and sometimes crashes it while it installs its first snapshot.
-fn join(rng: &mut Rng, node: u64, at: u64, last_ms: u64, steps: &mut Vec<(u64, Fault)>) {
-    steps.push((at, Fault::Join(node)));
-    if rng.chance(PerMillion::percent(30)) {
-        let crash = Fault::crash(node, Loss::Some);
-        let killed = (at + rng.within(50..=2_000)).min(last_ms);
-        steps.push((killed, crash));
-        steps.push(((killed + rng.within(1..=2_000)).min(last_ms), Fault::Start(node)));
+impl Members {
+    fn new(bounds: Bounds) -> Self {
+        let voters: BTreeSet<u64> = (1..=bounds.nodes).collect();
+        Members {
+            bounds,
+            founders: voters.len(),
+            voters,
+            learners: BTreeSet::new(),
+            next_id: bounds.nodes + 1,
+            are_known: true,
+        }
     }
-}
 
-/// Removes a node. Sometimes it is partitioned first, so that it misses its removal and campaigns after the heal.
-fn remove(rng: &mut Rng, node: u64, at: u64, last_ms: u64, steps: &mut Vec<(u64, Fault)>) {
-    steps.push((at, Fault::Remove(node)));
-    if rng.chance(PerMillion::percent(40)) {
-        let before = at.saturating_sub(rng.within(1..=200));
-        steps.push((before, Fault::Partition([node].into())));
-        steps.push(((at + rng.within(1_000..=5_000)).min(last_ms), Fault::Heal));
+    /// Adds a learner, and usually promotes it.
+    fn add_node(&mut self, plan: &mut Plan, rng: &mut Rng, at: u64) {
+        let last_ms = self.bounds.last_ms;
+        let node = self.next_id;
+        self.next_id += 1;
+        plan.add(at, Fault::Join(node));
+
+        // Sometimes it crashes while it installs its first snapshot.
+        if rng.chance(PerMillion::percent(30)) {
+            let killed = (at + rng.within(50..=2_000)).min(last_ms);
+            let restarted = (killed + rng.within(1..=2_000)).min(last_ms);
+            plan.add(killed, Fault::crash(node, Loss::Some));
+            plan.add(restarted, Fault::Start(node));
+        }
+
+        if rng.chance(PerMillion::percent(75)) {
+            let promoted = (at + rng.within(0..=5_000)).min(last_ms);
+            plan.add(promoted, Fault::Promote(node));
+            self.voters.insert(node);
+        } else {
+            self.learners.insert(node);
+        }
+    }
+
+    fn remove_leader(&mut self, plan: &mut Plan, at: u64) {
+        plan.add(at, Fault::RemoveLeader);
+
+        // Any voter may be leading by then, so assume that it is a founder.
+        self.voters.pop_last();
+        self.founders -= 1;
+        self.are_known = false;
+    }
+
+    /// Removes a random voter or learner.
+    fn remove_node(&mut self, plan: &mut Plan, rng: &mut Rng, at: u64) {
+        debug_assert!(
+            self.are_known,
+            "a removal names only a node that is still a member"
+        );
+
+        // Favour nodes that joined, since there are few of them.
+        let all: Vec<u64> = self.voters.union(&self.learners).copied().collect();
+        let joined: Vec<u64> = all
+            .iter()
+            .copied()
+            .filter(|node| *node > self.bounds.nodes)
+            .collect();
+        let node = if joined.is_empty() || rng.chance(PerMillion::percent(60)) {
+            *rng.pick(&all)
+        } else {
+            *rng.pick(&joined)
+        };
+        plan.add(at, Fault::Remove(node));
+
+        // Sometimes it is partitioned first, so that it misses its removal and campaigns after the heal.
+        if rng.chance(PerMillion::percent(40)) {
+            let cut_off = at.saturating_sub(rng.within(1..=200));
+            let healed = (at + rng.within(1_000..=5_000)).min(self.bounds.last_ms);
+            plan.add(cut_off, Fault::Partition([node].into()));
+            plan.add(healed, Fault::Heal);
+        }
+
+        if node <= self.bounds.nodes {
+            self.founders -= 1;
+        }
+        self.voters.remove(&node);
+        self.learners.remove(&node);
     }
 }
 
@@ -178,6 +231,7 @@ pub(super) fn joiner(plan: &mut Plan, seed: u64, nodes: u64) {
     let rng = &mut Rng::fork(seed, "the joiner");
     let node = plan.joiners().last().copied().unwrap_or(nodes) + 1;
     let last = plan.quiet_from_ms.saturating_sub(1);
+
     let mut at = rng.within(3_000..=9_000);
     for (fault, percent) in [
         (Fault::Join(node), 100),
@@ -187,7 +241,7 @@ pub(super) fn joiner(plan: &mut Plan, seed: u64, nodes: u64) {
         if at > last || !rng.chance(PerMillion::percent(percent)) {
             return;
         }
-        plan.steps.push((at, fault));
+        plan.add(at, fault);
         at += rng.within(1_000..=6_000);
     }
 }

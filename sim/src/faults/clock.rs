@@ -17,6 +17,7 @@ const SETUP_MS: u64 = 3_000;
 /// The simulated quarter-hours.
 #[derive(Clone, Debug)]
 pub(crate) struct Clock {
+    /// The number of the first epoch.
     first: u64,
     /// By epoch: the minute at which it starts, counted from the first day's midnight. An hour repeats or is skipped when daylight saving
     /// time changes.
@@ -32,14 +33,17 @@ pub(crate) struct Clock {
 impl Clock {
     /// `minutes` has each epoch's minute of the day, and must not be empty.
     pub(crate) fn new(first: u64, mut minutes: Vec<u64>, quarter_ms: u64) -> Self {
-        let (mut midnight, mut previous) = (0, 0);
+        let mut midnight = 0;
+        let mut previous = 0;
         for minute in &mut minutes {
             // Daylight saving time sets the clock back by far less than half a day.
-            if std::mem::replace(&mut previous, *minute) > *minute + DAY_MINUTES / 2 {
+            if previous > *minute + DAY_MINUTES / 2 {
                 midnight += DAY_MINUTES;
             }
+            previous = *minute;
             *minute += midnight;
         }
+
         Clock {
             first,
             minutes,
@@ -108,10 +112,10 @@ impl Clock {
 
     /// Formats a minute as [`read_time`] reads it, with its day unless there is only one.
     fn format(&self, minute: u64) -> String {
-        match self.days() == 1 && minute <= DAY_MINUTES {
-            true => time(minute),
-            false => format!("day {} {}", minute / DAY_MINUTES + 1, time(minute % DAY_MINUTES)),
+        if self.days() == 1 && minute <= DAY_MINUTES {
+            return time(minute);
         }
+        format!("day {} {}", minute / DAY_MINUTES + 1, time(minute % DAY_MINUTES))
     }
 
     /// Returns the virtual time at which the clock first shows this minute.
@@ -120,14 +124,14 @@ impl Clock {
         if let Some((epoch, start)) = quarters.find(|(_, start)| (**start..**start + 15).contains(&minute)) {
             return Ok(self.start_ms(epoch) + self.to_virtual((minute - start) * 60_000));
         }
-        let (time, first, last) = (
-            self.format(minute),
-            self.format(self.minutes[0]),
-            self.format(self.end_minute()),
-        );
         if minute == self.end_minute() {
-            Ok(self.span_ms().end)
-        } else if (self.minutes[0]..self.end_minute()).contains(&minute) {
+            return Ok(self.span_ms().end);
+        }
+
+        let time = self.format(minute);
+        let first = self.format(self.minutes[0]);
+        let last = self.format(self.end_minute());
+        if (self.minutes[0]..self.end_minute()).contains(&minute) {
             Err(format!("the clock skips {time} on this day; choose another time"))
         } else {
             Err(format!(
@@ -183,23 +187,25 @@ impl Clock {
         if !(from.is_multiple_of(15) && until.is_multiple_of(15)) {
             return Err("expected whole quarter-hours, such as \"10:00 to 16:15\"".into());
         }
-        let index = |minute| {
+
+        let index_of = |minute| {
             self.at(minute)
                 .map(|ms| (ms - self.span_ms().start) / self.quarter_ms)
         };
-        let (from, until) = (index(from)?, index(until)?);
-        let minutes = (0..)
+        let indexes = index_of(from)?..index_of(until)?;
+        let quarters = (0..)
             .zip(&self.minutes)
-            .filter(|(n, _)| (from..until).contains(n));
-        let minutes: Vec<u64> = minutes.map(|(_, minute)| *minute).collect();
-        match minutes.is_empty() {
-            true => Err("expected at least a quarter-hour".into()),
-            false => Ok(Clock {
-                first: self.first + from,
-                minutes,
-                ..*self
-            }),
+            .filter(|(index, _)| indexes.contains(index));
+        let minutes: Vec<u64> = quarters.map(|(_, minute)| *minute).collect();
+        if minutes.is_empty() {
+            return Err("expected at least a quarter-hour".into());
         }
+
+        Ok(Clock {
+            first: self.first + indexes.start,
+            minutes,
+            ..*self
+        })
     }
 
     /// Returns what the community's clock shows at a virtual time, from the first epoch on.
@@ -229,6 +235,7 @@ pub(crate) fn read_time(words: &[&str], after: u64) -> Option<u64> {
         ["day", day, word] => (u64::from(day.parse::<u16>().ok()?.checked_sub(1)?), word),
         _ => return None,
     };
+
     let (hour, minute) = word.split_once(':')?;
     let digits = hour
         .bytes()
@@ -237,8 +244,14 @@ pub(crate) fn read_time(words: &[&str], after: u64) -> Option<u64> {
     if !digits || hour.len() > 2 || minute.len() != 2 {
         return None;
     }
-    let (hour, minute): (u64, u64) = (hour.parse().ok()?, minute.parse().ok()?);
-    (minute < 60 && hour * 60 + minute <= DAY_MINUTES).then_some(day * DAY_MINUTES + hour * 60 + minute)
+
+    let hour: u64 = hour.parse().ok()?;
+    let minute: u64 = minute.parse().ok()?;
+    let minute_of_day = hour * 60 + minute;
+    if minute >= 60 || minute_of_day > DAY_MINUTES {
+        return None;
+    }
+    Some(day * DAY_MINUTES + minute_of_day)
 }
 
 /// Reads a time, or a range such as `12:00 to 15:00` or `22:00 to day 2 06:00`; see [`read_time`].
@@ -249,6 +262,7 @@ pub(crate) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
         [from, until] => read_time(from, 0).and_then(|from| Some((from, Some(read_time(until, from)?)))),
         _ => None,
     };
+
     match parsed {
         Some((from, Some(until))) if until <= from => Err(format!(
             "`{text}` doesn't end after it starts; name a later day as in \"22:00 to day 2 06:00\""
@@ -267,8 +281,13 @@ pub(crate) fn is_time_of_day(text: &str) -> bool {
 
 /// Reads a date without a time.
 pub(crate) fn read_day(text: &str) -> Result<Date, String> {
-    (text.parse().ok().filter(|_| text.len() == 10))
-        .ok_or_else(|| format!("invalid day `{text}`; expected a date such as 2016-06-09"))
+    match text.parse() {
+        // The parser also accepts longer forms, such as a date with a time.
+        Ok(date) if text.len() == "2016-06-09".len() => Ok(date),
+        _ => Err(format!(
+            "invalid day `{text}`; expected a date such as 2016-06-09"
+        )),
+    }
 }
 
 /// Like [`read_day`], for a TOML date or string.
@@ -292,9 +311,10 @@ pub(crate) fn read_grace(text: &str) -> Result<u64, String> {
 
 /// Formats a grace period as [`read_grace`] reads it.
 pub(crate) fn grace(epochs: u64) -> String {
-    match epochs > 0 && epochs.is_multiple_of(4) {
-        true => format!("{}h", epochs / 4),
-        false => format!("{}m", epochs * 15),
+    if epochs > 0 && epochs.is_multiple_of(4) {
+        format!("{}h", epochs / 4)
+    } else {
+        format!("{}m", epochs * 15)
     }
 }
 

@@ -33,6 +33,7 @@ pub fn read_duration(text: &str) -> Result<u64, String> {
             "invalid duration `{text}`; expected a number and a unit, such as `5s`, `300ms`, `2m` or `1h`"
         )
     };
+
     let unit_at = text
         .find(|c: char| !c.is_ascii_digit() && c != '.')
         .ok_or_else(expected)?;
@@ -44,16 +45,20 @@ pub fn read_duration(text: &str) -> Result<u64, String> {
         "h" => 3_600_000,
         _ => return Err(expected()),
     };
+
     let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
     let places = u32::try_from(fraction.len()).map_err(|_| expected())?;
     let scale = 10_u64.checked_pow(places).ok_or_else(expected)?;
     let whole: u64 = whole.parse().map_err(|_| expected())?;
     let fraction: u64 = fraction.parse().map_err(|_| expected())?;
-    let ms = whole
-        .checked_mul(unit)
-        .zip(fraction.checked_mul(unit))
-        .filter(|(_, part)| part % scale == 0);
-    ms.and_then(|(whole, part)| whole.checked_add(part / scale))
+
+    let whole_ms = whole.checked_mul(unit).ok_or_else(expected)?;
+    let scaled_fraction_ms = fraction.checked_mul(unit).ok_or_else(expected)?;
+    if !scaled_fraction_ms.is_multiple_of(scale) {
+        return Err(expected());
+    }
+    whole_ms
+        .checked_add(scaled_fraction_ms / scale)
         .ok_or_else(expected)
 }
 

@@ -42,7 +42,9 @@ impl InForce {
     pub(crate) fn begin(&mut self, fault: &Fault, until_ms: Option<u64>) {
         // No step tells the end of a clock jump from another jump.
         let can_end = until_ms.is_some() || !matches!(fault, Fault::Clock(..));
-        if let Some(end) = fault.undone_by().filter(|_| can_end) {
+        if let Some(end) = fault.undone_by()
+            && can_end
+        {
             let fault = fault.clone();
             self.0.push(Entry { fault, end, until_ms });
         }
@@ -54,6 +56,7 @@ impl InForce {
             Fault::Heal => self.0.retain(|entry| !matches!(entry.end, Fault::Ends(_))),
             Fault::Smooth => self.0.retain(|entry| !matches!(entry.end, Fault::Link(..))),
             Fault::Ends(_) => {
+                // Of several equal partitions only one ends, preferably one that has no time to end.
                 let ended = self.0.iter().enumerate().filter(|(_, entry)| entry.end == *step);
                 if let Some((position, _)) = ended.min_by_key(|(_, entry)| entry.until_ms.is_some()) {
                     self.0.remove(position);
@@ -90,9 +93,10 @@ impl InForce {
         let mut steps = Vec::new();
         while let Some(position) = self.0.iter().position(is_due) {
             let end = self.0[position].end.clone();
-            match end.ends_overlapping() {
-                true => steps.extend(self.remove(&end, is_due)),
-                false => steps.push(self.0.remove(position).end),
+            if end.ends_overlapping() {
+                steps.extend(self.remove(&end, is_due));
+            } else {
+                steps.push(self.0.remove(position).end);
             }
         }
         steps
@@ -103,9 +107,13 @@ impl InForce {
         let before = self.settings(end);
         self.0.retain(|entry| entry.end != *end || !is_over(entry));
         let mut steps = self.settings(end);
-        if steps.len() < before.len() || self.0.iter().all(|entry| entry.end != *end) {
+
+        let is_none_left = self.0.iter().all(|entry| entry.end != *end);
+        if steps.len() < before.len() || is_none_left {
+            // Only the ending step removes a setting, and it removes all of them, so the remaining ones follow it.
             steps.insert(0, end.clone());
         } else {
+            // A setting that applies again simply overwrites the one that has ended.
             steps.retain(|setting| !before.contains(setting));
         }
         steps
@@ -116,7 +124,9 @@ impl InForce {
         let mut settings: Vec<Fault> = Vec::new();
         for Entry { fault, .. } in self.0.iter().filter(|entry| entry.end == *end) {
             settings.retain(|earlier| !fault.replaces(earlier));
-            settings.extend(fault.is_setting().then(|| fault.clone()));
+            if fault.is_setting() {
+                settings.push(fault.clone());
+            }
         }
         settings
     }

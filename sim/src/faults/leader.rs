@@ -29,7 +29,8 @@ impl Fault {
             | Fault::Reset(a, b)
             | Fault::Lose(a, b)
             | Fault::WrongDisk(a, b) => {
-                (*a, *b) = (resolve(*a), resolve(*b));
+                *a = resolve(*a);
+                *b = resolve(*b);
                 if a == b {
                     return None;
                 }

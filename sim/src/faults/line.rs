@@ -82,11 +82,12 @@ impl fmt::Display for LineProperty {
 pub(crate) fn scaled(text: &str, unit: &str, digits: usize) -> Option<u64> {
     let number = text.strip_suffix(unit)?.trim_end();
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let fits = whole.starts_with(|first: char| first.is_ascii_digit()) && fraction.len() <= digits;
-    format!("{whole}{fraction:0<digits$}")
-        .parse()
-        .ok()
-        .filter(|_| fits)
+    if !whole.starts_with(|first: char| first.is_ascii_digit()) || fraction.len() > digits {
+        return None;
+    }
+
+    // Padding the fraction with zeros moves the decimal point without rounding.
+    format!("{whole}{fraction:0<digits$}").parse().ok()
 }
 
 #[cfg(test)]

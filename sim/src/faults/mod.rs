@@ -1,6 +1,13 @@
 //! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be printed and shrunk.
+//!
+//! - A plan depends only on the seed, the number of nodes and the duration.
+//! - The order and the number of the random draws decide what a seed means. Moving, adding or skipping a draw changes all later ones
+//!   of its stream, so a new class of faults gets its own stream; see [`class`].
+//! - Steps are sorted by time only, so simultaneous ones are injected in the order in which they were added.
+//! - Nothing here injects a fault. The [world](crate::env::world) does that, and the [`timeline`] records it.
 
 mod admin_orders;
+mod class;
 pub(crate) mod clock;
 mod degraded;
 mod disks;
@@ -19,6 +26,7 @@ pub(crate) mod tunnel;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use self::class::Bounds;
 pub(crate) use self::leader::LEADER;
 pub use self::line::LineProperty;
 pub(crate) use self::line::scaled;
@@ -248,8 +256,8 @@ impl Fault {
     /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`], whose target is unknown
     /// until it is injected.
     pub fn cuts(&self) -> bool {
-        let ends = self.undone_by().is_some_and(|end| matches!(end, Fault::Ends(_)));
-        ends && *self != Fault::IsolateLeader
+        let is_partition = matches!(self.undone_by(), Some(Fault::Ends(_)));
+        is_partition && *self != Fault::IsolateLeader
     }
 
     /// Returns the step that ends this partition.
@@ -507,128 +515,140 @@ impl Plan {
             steps: Vec::new(),
             quiet_from_ms: end_ms,
         };
-        let start = 3_000.min(end_ms / 4);
-        let span = start..=end_ms.saturating_sub(1).max(start);
+        let bounds = Bounds::new(nodes, end_ms);
+        let span_ms = end_ms - bounds.start_ms;
 
-        let cuts = if swarm.partitions {
-            1 + (end_ms - start) / 10_000
-        } else {
-            1
-        };
-        for _ in 0..cuts {
-            let at = rng.within(span.clone());
-            plan.cut(rng, nodes, at, end_ms, swarm.one_way);
+        let partitions = if swarm.partitions { 1 + span_ms / 10_000 } else { 1 };
+        for _ in 0..partitions {
+            plan.add_partition(rng, swarm, bounds);
         }
-        let crashes = if swarm.crashes {
-            1 + (end_ms - start) / 12_000
-        } else {
-            1
-        };
+
+        let crashes = if swarm.crashes { 1 + span_ms / 12_000 } else { 1 };
         for _ in 0..crashes {
-            let at = rng.within(span.clone());
-            let node = rng.within(1..=nodes);
-            let down = rng.within(0..=10_000);
-            plan.crash(rng, node, at, at + down, end_ms);
+            let at = bounds.draw_time(rng);
+            let node = bounds.draw_node(rng);
+            let restarted = bounds.draw_after(rng, at, 0..=10_000);
+            plan.add_crash(rng, node, at, restarted);
         }
+
         if swarm.all_at_once {
-            let at = rng.within(span.clone());
+            let at = bounds.draw_time(rng);
             for node in 1..=nodes {
-                let down = rng.within(0..=3_000);
-                plan.crash(rng, node, at, at + down, end_ms);
+                let restarted = bounds.draw_after(rng, at, 0..=3_000);
+                plan.add_crash(rng, node, at, restarted);
             }
         }
-        plan.add_small_faults(rng, swarm, nodes, span);
-        rare::add_to(&mut plan, seed, nodes, start, end_ms);
+
+        let rounds = (bounds.last_ms - bounds.start_ms) / 5_000 + 1;
+        for _ in 0..rounds {
+            plan.add_small_faults(rng, swarm, bounds);
+        }
+        if swarm.sync_errors {
+            plan.add_sync_errors(rng, bounds);
+        }
+
+        rare::add_to(&mut plan, seed, bounds);
         plan.finish(nodes);
         plan
     }
 
-    fn add_small_faults(
-        &mut self,
-        rng: &mut Rng,
-        swarm: Swarm,
-        nodes: u64,
-        span: std::ops::RangeInclusive<u64>,
-    ) {
-        let rounds = (span.end() - span.start()) / 5_000 + 1;
-        let node = |rng: &mut Rng| rng.within(1..=nodes);
-        for _ in 0..rounds {
-            let at = rng.within(span.clone());
-            if swarm.resets {
-                let (a, b) = (node(rng), node(rng));
-                if a != b {
-                    self.steps.push((at, Fault::Reset(a, b)));
-                }
-            }
-            let at = rng.within(span.clone());
-            if swarm.pauses {
-                let longest = *rng.pick(&[1_000, 5_000, 20_000]);
-                let ms = rng.within(100..=longest);
-                self.steps
-                    .push((at, Fault::Pause(node(rng), ms.min(span.end() - at))));
-            }
-            let at = rng.within(span.clone());
-            if swarm.slow_disks {
-                let node = node(rng);
-                self.steps.push((at, Fault::SlowDisk(node, true)));
-                self.steps
-                    .push((rng.within(at..=*span.end()), Fault::SlowDisk(node, false)));
-            }
-            let at = rng.within(span.clone());
-            if swarm.clocks {
-                let ms = i64::try_from(rng.below(7_200_000)).unwrap_or(0) - 3_600_000;
-                self.steps.push((at, Fault::Clock(node(rng), ms)));
+    /// Appends a step. [`Plan::finish`] puts it in time order.
+    fn add(&mut self, at_ms: u64, fault: Fault) {
+        self.steps.push((at_ms, fault));
+    }
+
+    /// Adds at most one reset, pause, slow disk and clock jump. A time is drawn for each, even if the seed doesn't enable its class.
+    fn add_small_faults(&mut self, rng: &mut Rng, swarm: Swarm, bounds: Bounds) {
+        let at = bounds.draw_time(rng);
+        if swarm.resets {
+            let a = bounds.draw_node(rng);
+            let b = bounds.draw_node(rng);
+            if a != b {
+                self.add(at, Fault::Reset(a, b));
             }
         }
-        if swarm.sync_errors {
-            for _ in 0..rng.within(1..=3) {
-                let (node, at) = (node(rng), rng.within(span.clone()));
-                let fault = match rng.below(2) {
-                    0 => Fault::FailSync(node),
-                    _ => Fault::FailFileSync(node),
-                };
-                self.steps.push((at, fault));
-            }
+
+        let at = bounds.draw_time(rng);
+        if swarm.pauses {
+            let longest = *rng.pick(&[1_000, 5_000, 20_000]);
+            let ms = rng.within(100..=longest).min(bounds.last_ms - at);
+            let node = bounds.draw_node(rng);
+            self.add(at, Fault::Pause(node, ms));
+        }
+
+        let at = bounds.draw_time(rng);
+        if swarm.slow_disks {
+            let node = bounds.draw_node(rng);
+            let until = rng.within(at..=bounds.last_ms);
+            self.add(at, Fault::SlowDisk(node, true));
+            self.add(until, Fault::SlowDisk(node, false));
+        }
+
+        let at = bounds.draw_time(rng);
+        if swarm.clocks {
+            // The clock jumps by up to an hour, forwards or backwards.
+            let ms = i64::try_from(rng.below(7_200_000)).unwrap_or(0) - 3_600_000;
+            let node = bounds.draw_node(rng);
+            self.add(at, Fault::Clock(node, ms));
         }
     }
 
-    fn cut(&mut self, rng: &mut Rng, nodes: u64, at: u64, end_ms: u64, one_way: bool) {
+    fn add_sync_errors(&mut self, rng: &mut Rng, bounds: Bounds) {
+        for _ in 0..rng.within(1..=3) {
+            let node = bounds.draw_node(rng);
+            let at = bounds.draw_time(rng);
+            let fault = match rng.below(2) {
+                0 => Fault::FailSync(node),
+                _ => Fault::FailFileSync(node),
+            };
+            self.add(at, fault);
+        }
+    }
+
+    /// Adds a partition, and the step that heals it.
+    fn add_partition(&mut self, rng: &mut Rng, swarm: Swarm, bounds: Bounds) {
+        let at = bounds.draw_time(rng);
+        let peers = bounds.nodes.saturating_sub(1).max(1);
         let fault = match rng.below(4) {
-            0 if one_way => {
-                let from = rng.within(1..=nodes);
-                let to = 1 + (from - 1 + rng.within(1..=nodes.saturating_sub(1).max(1))) % nodes;
+            0 if swarm.one_way => {
+                let from = bounds.draw_node(rng);
+                let distance = rng.within(1..=peers);
+                let to = 1 + (from - 1 + distance) % bounds.nodes;
                 Fault::OneWay(from, to)
             }
             1 => Fault::IsolateLeader,
             _ => {
-                let mut ids: Vec<u64> = (1..=nodes).collect();
+                let mut ids: Vec<u64> = (1..=bounds.nodes).collect();
                 rng.shuffle(&mut ids);
-                ids.truncate(
-                    usize::try_from(rng.within(1..=nodes.saturating_sub(1).max(1) / 2)).unwrap_or(1),
-                );
+                let minority = rng.within(1..=peers / 2);
+                ids.truncate(usize::try_from(minority).unwrap_or(1));
                 Fault::Partition(ids.into_iter().collect())
             }
         };
-        self.steps.push((at, fault));
-        self.steps
-            .push(((at + rng.within(500..=20_000)).min(end_ms), Fault::Heal));
+
+        self.add(at, fault);
+        self.add(bounds.draw_after(rng, at, 500..=20_000), Fault::Heal);
     }
 
-    fn crash(&mut self, rng: &mut Rng, node: u64, at: u64, up: u64, end_ms: u64) {
+    /// Adds a crash of a random kind, and the restart.
+    fn add_crash(&mut self, rng: &mut Rng, node: u64, at: u64, restarted: u64) {
         let loss = *rng.pick(&[None, Some(Loss::Everything), Some(Loss::Some), Some(Loss::Some)]);
         let silent = loss.is_some() && rng.chance(PerMillion::percent(50));
-        self.steps.push((at, Fault::Crash { node, silent, loss }));
-        self.steps.push((up.min(end_ms), Fault::Start(node)));
+        self.add(at, Fault::Crash { node, silent, loss });
+        self.add(restarted, Fault::Start(node));
     }
 
     /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and restarts. Nodes may also
     /// lose files or large packets, or become undiallable.
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
+
+        // The order matters, because a generator looks at the nodes that the earlier ones put at risk.
         sites::add_to(&mut plan, seed, nodes, end_ms);
         disks::add_to(&mut plan, seed, nodes, end_ms);
         degraded::add_to(&mut plan, seed, nodes, end_ms);
         admin_orders::add_to(&mut plan, seed, nodes, end_ms);
+
         plan.finish(nodes);
         plan
     }
@@ -668,8 +688,19 @@ impl Plan {
 
     /// Sorts the steps and appends those that heal all partitions and restore all nodes at the end. Idempotent.
     pub fn finish(&mut self, nodes: u64) {
-        let end_ms = self.quiet_from_ms;
+        // Sort first, because the recovery depends on what happened to each node last.
         self.steps.sort_by_key(|(at, _)| *at);
+
+        for step in self.recovery_steps(nodes) {
+            if !self.ends_with(&step) {
+                self.add(self.quiet_from_ms, step);
+            }
+        }
+        self.steps.sort_by_key(|(at, _)| *at);
+    }
+
+    /// The steps that heal all partitions and restore all nodes.
+    fn recovery_steps(&self, nodes: u64) -> Vec<Fault> {
         let mut recovery = vec![Fault::Heal];
         for node in (1..=nodes).chain(self.joiners()) {
             recovery.extend([
@@ -678,28 +709,37 @@ impl Plan {
                 Fault::SlowDisk(node, false),
                 Fault::NewerBuild(node, false),
             ]);
-            // A running process neither picks up a new key nor rereads an archive file, so it needs a restart.
-            let last = self.steps.iter().rev().find(|(_, fault)| match fault {
-                Fault::RotateKey(target)
-                | Fault::DamageArchive(target)
-                | Fault::Restart(target)
-                | Fault::Crash { node: target, .. } => *target == node,
-                _ => false,
-            });
-            if matches!(last, Some((_, Fault::RotateKey(_) | Fault::DamageArchive(_)))) {
+            if self.needs_restart(node) {
                 recovery.push(Fault::Restart(node));
             }
             recovery.push(Fault::Start(node));
         }
-        for fault in recovery {
-            // A fault that begins at the very end must be undone too.
-            let at_end = self.steps.iter().rev().filter(|(at_ms, _)| *at_ms == end_ms);
-            let mut since_undone = at_end.take_while(|(_, step)| !fault.undoes(step));
-            if !since_undone.any(|(_, step)| *step == fault) {
-                self.steps.push((end_ms, fault));
+        recovery
+    }
+
+    /// Whether a node got a new key or a damaged archive file since its last restart. A running process notices neither.
+    fn needs_restart(&self, node: u64) -> bool {
+        for (_, fault) in self.steps.iter().rev() {
+            match fault {
+                Fault::RotateKey(target) | Fault::DamageArchive(target) if *target == node => return true,
+                Fault::Restart(target) | Fault::Crash { node: target, .. } if *target == node => {
+                    return false;
+                }
+                _ => {}
             }
         }
-        self.steps.sort_by_key(|(at, _)| *at);
+        false
+    }
+
+    /// Whether the plan has this recovery step at its very end already, and no fault after it that the step would have to undo.
+    fn ends_with(&self, recovery: &Fault) -> bool {
+        let at_end = self
+            .steps
+            .iter()
+            .rev()
+            .filter(|(at_ms, _)| *at_ms == self.quiet_from_ms);
+        let mut since_last_fault = at_end.take_while(|(_, step)| !recovery.undoes(step));
+        since_last_fault.any(|(_, step)| step == recovery)
     }
 }
 

@@ -2,273 +2,35 @@
 
 use std::ops::RangeInclusive;
 
+use super::class::{Bounds, Class};
 use super::{Fault, LinkKind, Plan};
 use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
-/// Adds this seed's rare faults to a plan.
-pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_ms: u64) {
-    if nodes < 3 {
-        return;
-    }
-    let draw = |class: &str, percent: u32, add: &mut dyn FnMut(&mut Rng)| {
-        let rng = &mut Rng::fork(seed, &format!("faults of class {class}"));
-        if rng.chance(PerMillion::percent(percent)) {
-            add(rng);
-        }
-    };
-    let last = end_ms.saturating_sub(1).max(start_ms);
-    let steps = &mut plan.steps;
-    draw("partial cuts", 50, &mut |rng| {
-        let at = rng.within(start_ms..=last);
-        let (a, b) = two_nodes(rng, nodes);
-        let fault = match rng.below(3) {
-            0 => Fault::Ring,
-            1 => Fault::Bridge(a),
-            _ => Fault::Cut(a, b),
-        };
-        steps.push((at, fault));
-        steps.push(((at + rng.within(500..=20_000)).min(end_ms), Fault::Heal));
-    });
-    draw("lost connections", 30, &mut |rng| {
-        for _ in 0..rng.within(1..=6) {
-            let (a, b) = two_nodes(rng, nodes);
-            steps.push((rng.within(start_ms..=last), Fault::Lose(a, b)));
-        }
-    });
-    draw("shattered networks", 30, &mut |rng| {
-        let mut at = rng.within(start_ms..=last);
-        let lasts = rng.pick(&SHATTERED_MS).clone();
-        // Each repetition is another chance to interrupt a request that the leader has accepted but not answered.
-        for _ in 0..rng.within(1..=4) {
-            let heals = at + rng.within(lasts.clone());
-            if at < end_ms {
-                steps.push((at, Fault::Shatter));
-                steps.push((heals.min(end_ms), Fault::Heal));
-            }
-            at = heals + rng.within(1_500..=4_000);
-        }
-    });
-    draw("flapping", 20, &mut |rng| {
-        let (a, _) = two_nodes(rng, nodes);
-        let mut at = rng.within(start_ms..=last);
-        for _ in 0..rng.within(3..=8) {
-            steps.push((at.min(end_ms), Fault::Partition([a].into())));
-            steps.push(((at + rng.within(100..=800)).min(end_ms), Fault::Heal));
-            at += rng.within(1_000..=2_000);
-        }
-    });
-    draw("stranded leaders", 50, &mut |rng| {
-        let first = start_ms..=start_ms + (last - start_ms) / 3;
-        repeated(rng, first, 2..=8, STRANDED_MS, 1_500..=4_000, end_ms, |at, ms| {
-            steps.push((at, Fault::StrandLeader(ms)));
-        });
-    });
-    draw("deaf followers", 35, &mut |rng| {
-        // The follower's forwarded requests are committed and purged from the log before it receives the entries, so its waiting
-        // clients are answered after a snapshot is installed.
-        let (deaf, _) = two_nodes(rng, nodes);
-        let at = rng.within(start_ms..=last);
-        let (purged, heals) = (at + rng.within(500..=1_500), at + rng.within(2_500..=4_000));
-        if heals < end_ms {
-            for other in (1..=nodes).filter(|other| *other != deaf) {
-                steps.push((at, Fault::OneWay(other, deaf)));
-                steps.push((purged, Fault::Snapshot(other)));
-                steps.push((heals, Fault::OneWay(other, deaf).ends()));
-            }
-            // Sometimes the follower crashes while it installs that snapshot.
-            if rng.chance(PerMillion::percent(50)) {
-                steps.push((heals, Fault::CrashAtFile(deaf)));
-            }
-        }
-    });
-    draw("bad ways", 50, &mut |rng| {
-        for _ in 0..rng.within(1..=3) {
-            let (from, to) = two_nodes(rng, nodes);
-            let kind = *rng.pick(&[LinkKind::Slow, LinkKind::Lossy, LinkKind::Breaking]);
-            let at = rng.within(start_ms..=last);
-            steps.push((at, Fault::Link(from, to, kind)));
-            steps.push((rng.within(at..=end_ms), Fault::Link(from, to, LinkKind::Good)));
-        }
-    });
-    draw("slow nodes", 30, &mut |rng| {
-        let (node, _) = two_nodes(rng, nodes);
-        let at = rng.within(start_ms..=last);
-        steps.push((at, Fault::SlowNode(node, true)));
-        steps.push((rng.within(at..=end_ms), Fault::SlowNode(node, false)));
-    });
-    draw("crash loops", 35, &mut |rng| {
-        let (mut node, _) = two_nodes(rng, nodes);
-        let mut at = rng.within(start_ms..=last);
-        // Crash either the same node each time or a random one, and restart it before its peers time out.
-        let vary_node = rng.chance(PerMillion::percent(50));
-        for _ in 0..rng.within(3..=6) {
-            if vary_node {
-                (node, _) = two_nodes(rng, nodes);
-            }
-            let loss = *rng.pick(&[None, Some(Loss::Everything), Some(Loss::Some)]);
-            steps.push((at.min(end_ms), Fault::crash(node, loss)));
-            steps.push(((at + rng.within(1..=300)).min(end_ms), Fault::Start(node)));
-            at += rng.within(200..=2_000);
-        }
-    });
-    draw("crashes at files", 35, &mut |rng| {
-        let mut at = rng.within(start_ms..=last);
-        for _ in 0..rng.within(2..=6) {
-            let (node, _) = two_nodes(rng, nodes);
-            steps.push((at.min(last), Fault::CrashAtFile(node)));
-            // File operations are rare otherwise, so force a snapshot.
-            if rng.chance(PerMillion::percent(50)) {
-                steps.push((at.min(last), Fault::Snapshot(node)));
-            }
-            at += rng.within(200..=5_000);
-        }
-    });
-    draw("blinking leaders", 35, &mut |rng| {
-        let mut at = rng.within(start_ms..=last);
-        for _ in 0..rng.within(2..=6) {
-            steps.push((at.min(end_ms), Fault::BlinkLeader(rng.within(1..=400))));
-            at += rng.within(500..=3_000);
-        }
-    });
-    draw("late disks", 30, &mut |rng| {
-        let ms = rng.pick(&LATE_MS).clone();
-        let (at, late_count) = (rng.within(start_ms..=last), rng.within(1..=nodes));
-        let mut ids: Vec<u64> = (1..=nodes).collect();
-        rng.shuffle(&mut ids);
-        let recovers = (at + rng.within(3_000..=15_000)).min(end_ms);
-        for node in ids.into_iter().zip(0..late_count).map(|(node, _)| node) {
-            steps.push((at, Fault::LateDisk(node, rng.within(ms.clone()))));
-            steps.push((recovers, Fault::SlowDisk(node, false)));
-        }
-    });
-    draw("hanging leaders", 30, &mut |rng| {
-        repeated(
-            rng,
-            start_ms..=last,
-            1..=3,
-            HANGS_MS,
-            1_500..=6_000,
-            end_ms,
-            |at, ms| {
-                steps.push((at, Fault::HangLeader(ms)));
-            },
-        );
-    });
-    draw("full disks", 10, &mut |rng| {
-        let (node, _) = two_nodes(rng, nodes);
-        let at = rng.within(start_ms..=last);
-        steps.push((at, Fault::FullDisk(node, true)));
-        let free = (at + rng.within(1_000..=10_000)).min(end_ms);
-        steps.push((free, Fault::FullDisk(node, false)));
-    });
-    draw("damaged disks", 30, &mut |rng| {
-        let (node, other) = two_nodes(rng, nodes);
-        let at = rng.within(start_ms..=last);
-        let damage = match rng.below(6) {
-            0 | 5 => Fault::Rot(node),
-            1 => Fault::Latent(node),
-            2 => Fault::Misdirect(node),
-            3 => Fault::EmptyDisk(node),
-            _ => Fault::WrongDisk(node, other),
-        };
-        steps.push((at, damage));
-        // Damage is detected when the disk is read, so restart the process.
-        let read = (at + rng.within(0..=5_000)).min(end_ms);
-        steps.push((read, Fault::crash(node, None)));
-        steps.push(((read + rng.within(1..=3_000)).min(end_ms), Fault::Start(node)));
-    });
-    draw("stalled followers", 30, &mut |rng| {
-        let mut at = rng.within(start_ms..=last);
-        for _ in 0..rng.within(1..=4) {
-            let stall = rng.pick(&STALLS_MS).clone();
-            let ms = rng.within(stall).min(end_ms.saturating_sub(at));
-            if ms > 0 {
-                steps.push((at, Fault::StallFollowers(ms)));
-            }
-            at += ms + rng.within(2_000..=6_000);
-        }
-    });
-    draw("restarted followers", 40, &mut |rng| {
-        repeated(
-            rng,
-            start_ms..=last,
-            1..=3,
-            RESTARTED_MS,
-            2_000..=6_000,
-            end_ms,
-            |at, ms| {
-                steps.push((at, Fault::RestartFollower(ms)));
-            },
-        );
-    });
-    // A node whose archive can't be repaired may halt permanently. The cluster tolerates only one such loss.
-    let no_disk_damage = plan.damaged().is_empty();
-    let steps = &mut plan.steps;
-    draw("damaged archives", 20, &mut |rng| {
-        if !no_disk_damage {
-            return;
-        }
-        // With five nodes, two can lose a file and still fetch it from the rest. The pair is chosen so that each asks the other either
-        // first or last.
-        let both = nodes >= 5 && rng.chance(PerMillion::percent(50));
-        let (node, other) = match both {
-            true => *rng.pick(&[(1, 2), (nodes - 1, nodes)]),
-            false => two_nodes(rng, nodes),
-        };
-        // Nothing is archived before clients have worked for a while.
-        let from = start_ms + (last - start_ms) / 4;
-        for _ in 0..rng.within(2..=5) {
-            let at = rng.within(from..=last);
-            steps.push((at, Fault::DamageArchive(node)));
-            if both {
-                steps.push((at, Fault::DamageArchive(other)));
-            }
-            // Data that was already read is cached, so most of it is read again only after a restart.
-            if rng.chance(PerMillion::percent(70)) {
-                let loss = *rng.pick(&[None, Some(Loss::Some)]);
-                let read = (at + rng.within(0..=3_000)).min(end_ms);
-                steps.push((read, Fault::crash(node, loss)));
-                steps.push(((read + rng.within(1..=3_000)).min(end_ms), Fault::Start(node)));
-            }
-        }
-    });
-    draw("cornered leaders", 35, &mut |rng| {
-        let lasts = rng.within(CORNERED_MS);
-        if nodes < 4 || start_ms + lasts > end_ms {
-            return;
-        }
-        // The majority's recovery can be checked only if no other fault hinders it, so usually drop all earlier steps, provided that
-        // the plan still has a crash.
-        let is_later = |(at, _): &(u64, Fault)| *at >= start_ms + lasts;
-        let mut later = plan.steps.iter().filter(|step| is_later(step));
-        let crashes = later.any(|(_, fault)| matches!(fault, Fault::Crash { .. }));
-        if crashes && rng.chance(PerMillion::percent(70)) {
-            plan.steps.retain(is_later);
-        }
-        plan.steps.push((start_ms, Fault::CornerLeader(lasts)));
-    });
-}
-
-/// Repeats a fault `times` times, starting within `first_ms`. Skips repetitions that would last beyond `end_ms`.
-fn repeated(
-    rng: &mut Rng,
-    first_ms: RangeInclusive<u64>,
-    times: RangeInclusive<u64>,
-    lasts_ms: RangeInclusive<u64>,
-    pause_ms: RangeInclusive<u64>,
-    end_ms: u64,
-    mut inject: impl FnMut(u64, u64),
-) {
-    let mut at = rng.within(first_ms);
-    for _ in 0..rng.within(times) {
-        let ms = rng.within(lasts_ms.clone());
-        if at + ms < end_ms {
-            inject(at, ms);
-        }
-        at += ms + rng.within(pause_ms.clone());
-    }
-}
+/// The classes, each with the percentage of the seeds that have it.
+///
+/// Their order matters: simultaneous steps are injected in it, and the last two classes look at the steps of those before them.
+const CLASSES: &[Class] = &[
+    Class::new("partial cuts", 50, partial_cut),
+    Class::new("lost connections", 30, lost_connections),
+    Class::new("shattered networks", 30, shattered_network),
+    Class::new("flapping", 20, flapping_node),
+    Class::new("stranded leaders", 50, stranded_leaders),
+    Class::new("deaf followers", 35, deaf_follower),
+    Class::new("bad ways", 50, bad_links),
+    Class::new("slow nodes", 30, slow_node),
+    Class::new("crash loops", 35, crash_loop),
+    Class::new("crashes at files", 35, crashes_at_files),
+    Class::new("blinking leaders", 35, blinking_leaders),
+    Class::new("late disks", 30, late_disks),
+    Class::new("hanging leaders", 30, hanging_leaders),
+    Class::new("full disks", 10, full_disk),
+    Class::new("damaged disks", 30, damaged_disk),
+    Class::new("stalled followers", 30, stalled_followers),
+    Class::new("restarted followers", 40, restarted_followers),
+    Class::new("damaged archives", 20, damaged_archives),
+    Class::new("cornered leaders", 35, cornered_leader),
+];
 
 /// How long a stranded leader receives nothing: long enough for the others to elect a new one, but below the two-second timeout of its
 /// connections, so that they still deliver the delayed messages.
@@ -292,9 +54,323 @@ const STALLS_MS: [RangeInclusive<u64>; 3] = [500..=3_000, 900..=1_500, 8_000..=1
 /// How long the other followers pause while one shuts down: longer than that one waits for its pending requests.
 const RESTARTED_MS: RangeInclusive<u64> = 3_000..=4_900;
 
+/// Adds this seed's rare faults to a plan.
+pub(super) fn add_to(plan: &mut Plan, seed: u64, bounds: Bounds) {
+    if bounds.nodes < 3 {
+        return;
+    }
+
+    for class in CLASSES {
+        class.add_to(plan, seed, "faults", bounds);
+    }
+}
+
+/// Cuts some links, so that nodes still reach each other through others.
+fn partial_cut(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let at = bounds.draw_time(rng);
+    let (a, b) = two_nodes(rng, bounds);
+    let fault = match rng.below(3) {
+        0 => Fault::Ring,
+        1 => Fault::Bridge(a),
+        _ => Fault::Cut(a, b),
+    };
+
+    plan.add(at, fault);
+    plan.add(bounds.draw_after(rng, at, 500..=20_000), Fault::Heal);
+}
+
+fn lost_connections(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    for _ in 0..rng.within(1..=6) {
+        let (a, b) = two_nodes(rng, bounds);
+        plan.add(bounds.draw_time(rng), Fault::Lose(a, b));
+    }
+}
+
+fn shattered_network(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let mut at = bounds.draw_time(rng);
+    let lasts = rng.pick(&SHATTERED_MS).clone();
+
+    // Each repetition is another chance to interrupt a request that the leader has accepted but not answered.
+    for _ in 0..rng.within(1..=4) {
+        let heals = at + rng.within(lasts.clone());
+        if at < bounds.end_ms {
+            plan.add(at, Fault::Shatter);
+            plan.add(heals.min(bounds.end_ms), Fault::Heal);
+        }
+        at = heals + rng.within(1_500..=4_000);
+    }
+}
+
+/// Cuts one node off briefly, several times.
+fn flapping_node(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let node = one_node(rng, bounds);
+    let mut at = bounds.draw_time(rng);
+
+    for _ in 0..rng.within(3..=8) {
+        plan.add(at.min(bounds.end_ms), Fault::Partition([node].into()));
+        plan.add(bounds.draw_after(rng, at, 100..=800), Fault::Heal);
+        at += rng.within(1_000..=2_000);
+    }
+}
+
+fn stranded_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let third_ms = (bounds.last_ms - bounds.start_ms) / 3;
+    let series = Series {
+        fault: Fault::StrandLeader,
+        first_ms: bounds.start_ms..=bounds.start_ms + third_ms,
+        times: 2..=8,
+        lasts_ms: STRANDED_MS,
+        pause_ms: 1_500..=4_000,
+    };
+    series.add_to(plan, rng, bounds);
+}
+
+/// Lets a follower send but not receive. Its forwarded requests are committed and purged from the log before it receives the entries,
+/// so its waiting clients are answered after a snapshot is installed.
+fn deaf_follower(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let deaf = one_node(rng, bounds);
+    let at = bounds.draw_time(rng);
+    let purged = at + rng.within(500..=1_500);
+    let heals = at + rng.within(2_500..=4_000);
+    if heals >= bounds.end_ms {
+        return;
+    }
+
+    for other in (1..=bounds.nodes).filter(|other| *other != deaf) {
+        plan.add(at, Fault::OneWay(other, deaf));
+        plan.add(purged, Fault::Snapshot(other));
+        plan.add(heals, Fault::OneWay(other, deaf).ends());
+    }
+
+    // Sometimes the follower crashes while it installs that snapshot.
+    if rng.chance(PerMillion::percent(50)) {
+        plan.add(heals, Fault::CrashAtFile(deaf));
+    }
+}
+
+fn bad_links(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    for _ in 0..rng.within(1..=3) {
+        let (from, to) = two_nodes(rng, bounds);
+        let kind = *rng.pick(&[LinkKind::Slow, LinkKind::Lossy, LinkKind::Breaking]);
+        let at = bounds.draw_time(rng);
+        let until = rng.within(at..=bounds.end_ms);
+
+        plan.add(at, Fault::Link(from, to, kind));
+        plan.add(until, Fault::Link(from, to, LinkKind::Good));
+    }
+}
+
+fn slow_node(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let node = one_node(rng, bounds);
+    let at = bounds.draw_time(rng);
+    let until = rng.within(at..=bounds.end_ms);
+
+    plan.add(at, Fault::SlowNode(node, true));
+    plan.add(until, Fault::SlowNode(node, false));
+}
+
+/// Crashes either the same node each time or a random one, and restarts it before its peers time out.
+fn crash_loop(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let mut node = one_node(rng, bounds);
+    let mut at = bounds.draw_time(rng);
+    let vary_node = rng.chance(PerMillion::percent(50));
+
+    for _ in 0..rng.within(3..=6) {
+        if vary_node {
+            node = one_node(rng, bounds);
+        }
+        let loss = *rng.pick(&[None, Some(Loss::Everything), Some(Loss::Some)]);
+        plan.add(at.min(bounds.end_ms), Fault::crash(node, loss));
+        plan.add(bounds.draw_after(rng, at, 1..=300), Fault::Start(node));
+        at += rng.within(200..=2_000);
+    }
+}
+
+fn crashes_at_files(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let mut at = bounds.draw_time(rng);
+    for _ in 0..rng.within(2..=6) {
+        let node = one_node(rng, bounds);
+        plan.add(at.min(bounds.last_ms), Fault::CrashAtFile(node));
+
+        // File operations are rare otherwise, so force a snapshot.
+        if rng.chance(PerMillion::percent(50)) {
+            plan.add(at.min(bounds.last_ms), Fault::Snapshot(node));
+        }
+        at += rng.within(200..=5_000);
+    }
+}
+
+fn blinking_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let mut at = bounds.draw_time(rng);
+    for _ in 0..rng.within(2..=6) {
+        let down_ms = rng.within(1..=400);
+        plan.add(at.min(bounds.end_ms), Fault::BlinkLeader(down_ms));
+        at += rng.within(500..=3_000);
+    }
+}
+
+/// Slows down every sync of some or all nodes for a while.
+fn late_disks(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let latency_ms = rng.pick(&LATE_MS).clone();
+    let at = bounds.draw_time(rng);
+    let late_count = rng.within(1..=bounds.nodes);
+    let mut ids: Vec<u64> = (1..=bounds.nodes).collect();
+    rng.shuffle(&mut ids);
+    let recovers = bounds.draw_after(rng, at, 3_000..=15_000);
+
+    for node in ids.into_iter().take(late_count as usize) {
+        plan.add(at, Fault::LateDisk(node, rng.within(latency_ms.clone())));
+        plan.add(recovers, Fault::SlowDisk(node, false));
+    }
+}
+
+fn hanging_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let series = Series {
+        fault: Fault::HangLeader,
+        first_ms: bounds.start_ms..=bounds.last_ms,
+        times: 1..=3,
+        lasts_ms: HANGS_MS,
+        pause_ms: 1_500..=6_000,
+    };
+    series.add_to(plan, rng, bounds);
+}
+
+fn full_disk(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let node = one_node(rng, bounds);
+    let at = bounds.draw_time(rng);
+    let until = bounds.draw_after(rng, at, 1_000..=10_000);
+
+    plan.add(at, Fault::FullDisk(node, true));
+    plan.add(until, Fault::FullDisk(node, false));
+}
+
+fn damaged_disk(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let (node, other) = two_nodes(rng, bounds);
+    let at = bounds.draw_time(rng);
+    let damage = match rng.below(6) {
+        0 | 5 => Fault::Rot(node),
+        1 => Fault::Latent(node),
+        2 => Fault::Misdirect(node),
+        3 => Fault::EmptyDisk(node),
+        _ => Fault::WrongDisk(node, other),
+    };
+    plan.add(at, damage);
+
+    // Damage is detected when the disk is read, so restart the process.
+    let killed = bounds.draw_after(rng, at, 0..=5_000);
+    plan.add(killed, Fault::crash(node, None));
+    plan.add(bounds.draw_after(rng, killed, 1..=3_000), Fault::Start(node));
+}
+
+fn stalled_followers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let mut at = bounds.draw_time(rng);
+    for _ in 0..rng.within(1..=4) {
+        let stall = rng.pick(&STALLS_MS).clone();
+        let ms = rng.within(stall).min(bounds.end_ms.saturating_sub(at));
+        if ms > 0 {
+            plan.add(at, Fault::StallFollowers(ms));
+        }
+        at += ms + rng.within(2_000..=6_000);
+    }
+}
+
+fn restarted_followers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let series = Series {
+        fault: Fault::RestartFollower,
+        first_ms: bounds.start_ms..=bounds.last_ms,
+        times: 1..=3,
+        lasts_ms: RESTARTED_MS,
+        pause_ms: 2_000..=6_000,
+    };
+    series.add_to(plan, rng, bounds);
+}
+
+fn damaged_archives(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    // A node whose archive can't be repaired may halt permanently. The cluster tolerates only one such loss.
+    if !plan.damaged().is_empty() {
+        return;
+    }
+
+    // With five nodes, two can lose a file and still fetch it from the rest. The pair is chosen so that each asks the other either
+    // first or last.
+    let both = bounds.nodes >= 5 && rng.chance(PerMillion::percent(50));
+    let (node, other) = if both {
+        *rng.pick(&[(1, 2), (bounds.nodes - 1, bounds.nodes)])
+    } else {
+        two_nodes(rng, bounds)
+    };
+
+    // Nothing is archived before clients have worked for a while.
+    let from = bounds.start_ms + (bounds.last_ms - bounds.start_ms) / 4;
+    for _ in 0..rng.within(2..=5) {
+        let at = rng.within(from..=bounds.last_ms);
+        plan.add(at, Fault::DamageArchive(node));
+        if both {
+            plan.add(at, Fault::DamageArchive(other));
+        }
+
+        // Data that was already read is cached, so most of it is read again only after a restart.
+        if rng.chance(PerMillion::percent(70)) {
+            let loss = *rng.pick(&[None, Some(Loss::Some)]);
+            let killed = bounds.draw_after(rng, at, 0..=3_000);
+            plan.add(killed, Fault::crash(node, loss));
+            plan.add(bounds.draw_after(rng, killed, 1..=3_000), Fault::Start(node));
+        }
+    }
+}
+
+fn cornered_leader(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+    let lasts = rng.within(CORNERED_MS);
+    let until = bounds.start_ms + lasts;
+    if bounds.nodes < 4 || until > bounds.end_ms {
+        return;
+    }
+
+    // The majority's recovery can be checked only if no other fault hinders it, so usually drop all earlier steps, provided that
+    // the plan still has a crash.
+    let is_later_crash = |(at, fault): &(u64, Fault)| *at >= until && matches!(fault, Fault::Crash { .. });
+    if plan.steps.iter().any(is_later_crash) && rng.chance(PerMillion::percent(70)) {
+        plan.steps.retain(|(at, _)| *at >= until);
+    }
+    plan.add(bounds.start_ms, Fault::CornerLeader(lasts));
+}
+
+/// A fault that is repeated with pauses in between.
+struct Series {
+    /// Builds the fault from its duration.
+    fault: fn(u64) -> Fault,
+    /// When it first strikes.
+    first_ms: RangeInclusive<u64>,
+    times: RangeInclusive<u64>,
+    lasts_ms: RangeInclusive<u64>,
+    pause_ms: RangeInclusive<u64>,
+}
+
+impl Series {
+    /// Adds the repetitions, except those that would last beyond the fault phase.
+    fn add_to(self, plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
+        let mut at = rng.within(self.first_ms);
+        for _ in 0..rng.within(self.times) {
+            let ms = rng.within(self.lasts_ms.clone());
+            if at + ms < bounds.end_ms {
+                plan.add(at, (self.fault)(ms));
+            }
+            at += ms + rng.within(self.pause_ms.clone());
+        }
+    }
+}
+
 /// Draws two distinct nodes.
-fn two_nodes(rng: &mut Rng, nodes: u64) -> (u64, u64) {
-    let a = rng.within(1..=nodes);
-    let b = 1 + (a - 1 + rng.within(1..=nodes - 1)) % nodes;
-    (a, b)
+fn two_nodes(rng: &mut Rng, bounds: Bounds) -> (u64, u64) {
+    let first = bounds.draw_node(rng);
+    let distance = rng.within(1..=bounds.nodes - 1);
+    let second = 1 + (first - 1 + distance) % bounds.nodes;
+    debug_assert_ne!(first, second, "the distance is less than the number of nodes");
+    (first, second)
+}
+
+/// Draws one node. Unlike [`Bounds::draw_node`], it takes two numbers from the stream, and saved seeds depend on that.
+fn one_node(rng: &mut Rng, bounds: Bounds) -> u64 {
+    let (node, _) = two_nodes(rng, bounds);
+    node
 }

@@ -18,23 +18,28 @@ pub(super) fn start_ms(plan: &Plan) -> u64 {
     corners.max().unwrap_or(START_MS)
 }
 
+/// Adds this seed's faults of these classes to a plan.
 pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     let start_ms = start_ms(plan);
     if nodes < 3 || end_ms <= start_ms + FILE_LOSS_MS {
         return;
     }
     let span = start_ms..=end_ms - FILE_LOSS_MS - 1;
+
     let rng = &mut Rng::fork(seed, "faults of class undiallable nodes");
     if rng.chance(PerMillion::percent(30)) {
         let at = rng.within(span.clone());
         let ms = rng.within(4_000..=18_000).min(end_ms - at);
         if rng.chance(PerMillion::percent(60)) {
-            plan.steps.push((at, Fault::UndiallableLeader(ms)));
+            plan.add(at, Fault::UndiallableLeader(ms));
         } else {
             let fault = Fault::Undiallable(rng.within(1..=nodes));
-            plan.steps.extend([(at, fault.clone()), (at + ms, fault.ends())]);
+            plan.add(at, fault.clone());
+            plan.add(at + ms, fault.ends());
         }
     }
+
+    // A lost file may disable the node permanently, and the cluster tolerates only one such loss.
     let rng = &mut Rng::fork(seed, "faults of class lost files");
     if rng.chance(PerMillion::percent(25)) && plan.at_risk().is_empty() {
         let at = rng.within(span);
@@ -46,9 +51,14 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
 fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
     let mut ids: Vec<u64> = (1..=nodes).collect();
     rng.shuffle(&mut ids);
-    let (node, minority) = (ids[0], (ids.len() - 1) / 2);
+    let node = ids[0];
+
+    // Two minorities without that node: one misses entries, and the other has them but is cut off when the file is lost.
+    let minority = (ids.len() - 1) / 2;
     let cut = |side: &[u64]| Fault::Partition(BTreeSet::from_iter(side[..minority].iter().copied()));
-    let (behind, ahead) = (cut(&ids[1..]), cut(&ids[1 + minority..]));
+    let behind = cut(&ids[1..]);
+    let ahead = cut(&ids[1 + minority..]);
+
     let file = match rng.below(8) {
         0 => FileKind::Snapshot,
         1 => FileKind::Signed,
@@ -58,6 +68,9 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
         .pick(&[Fault::LoseFile(node, file), Fault::ShortenFile(node, file)])
         .clone();
     let lost = at + rng.within(1_500..=3_000);
+    let restarted = lost + rng.within(1..=300);
+    let healed = lost + rng.within(1_500..=3_000);
+
     [
         // A restart begins a new log segment, so that an older one survives the loss.
         (at, Fault::crash(node, None)),
@@ -66,8 +79,8 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
         (lost, loss),
         (lost, ahead.clone()),
         (lost, behind.ends()),
-        (lost + rng.within(1..=300), Fault::Start(node)),
-        (lost + rng.within(1_500..=3_000), ahead.ends()),
+        (restarted, Fault::Start(node)),
+        (healed, ahead.ends()),
     ]
 }
 

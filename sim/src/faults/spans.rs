@@ -104,11 +104,13 @@ impl Timeline {
                 && quiet_ms.is_none_or(|quiet_ms| event.at_ms < quiet_ms)
         };
         let events: Vec<&Event> = self.events.iter().filter(is_relevant).collect();
+
         // These two kill the node even if it has no such file.
         let missed = self
             .missed()
             .filter(|(_, fault, _)| !matches!(fault, Fault::LoseFile(..) | Fault::ShortenFile(..)));
         let missed: Vec<_> = missed.map(|(due_ms, fault, _)| (due_ms, fault)).collect();
+
         let mut periods: Vec<(Range<u64>, &Fault)> = Vec::new();
         // The steps that end only one fault, and have ended theirs. The jump that ends a clock jump is not a fault of its own.
         let mut used = BTreeSet::new();
@@ -120,19 +122,20 @@ impl Timeline {
             if is_skipped || missed.contains(&(event.at_ms, fault)) {
                 continue;
             }
+
+            // A fault lasts until the end of the fault phase, of its own duration, or its ending step, whichever comes first.
+            let mut until_ms = quiet_ms.unwrap_or(last_ms);
+            if let Some(ms) = fault.lasts_in_all() {
+                until_ms = until_ms.min(event.at_ms.saturating_add(ms));
+            }
             let mut later = position + 1..events.len();
-            let ending = later.find(|later| !used.contains(later) && ends(events[*later], fault));
-            used.extend(ending.filter(
-                |ending| matches!(&events[*ending].what, EventKind::Fault(step) if !step.ends_overlapping()),
-            ));
-            let limits = [
-                fault.lasts_in_all().map(|ms| event.at_ms.saturating_add(ms)),
-                ending.map(|ending| events[ending].at_ms),
-            ];
-            let until_ms = limits
-                .into_iter()
-                .flatten()
-                .fold(quiet_ms.unwrap_or(last_ms), u64::min);
+            if let Some(ending) = later.find(|later| !used.contains(later) && ends(events[*later], fault)) {
+                until_ms = until_ms.min(events[ending].at_ms);
+                if matches!(&events[ending].what, EventKind::Fault(step) if !step.ends_overlapping()) {
+                    used.insert(ending);
+                }
+            }
+
             let continued = periods.iter_mut().find(|(lasts, earlier)| {
                 *earlier == fault && lasts.end >= event.at_ms && fault.is_idempotent()
             });
@@ -154,12 +157,14 @@ impl Timeline {
             _ => fault.undone_by().is_some() && fault.nodes().contains(&node),
         };
         let named = self.periods().into_iter().filter(|(_, fault)| hinders(fault));
+
         // These also cover the faults that name other nodes, or none.
         let observed = self.of(node).filter_map(|event| match event.what {
             EventKind::Paused(until_ms) => Some(until_ms),
             EventKind::CutOff(false) => Some(event.at_ms),
             _ => None,
         });
+
         let last_ms = named.map(|(lasts, _)| lasts.end).chain(observed).max();
         last_ms.unwrap_or(0).min(self.quiet_ms().unwrap_or(u64::MAX))
     }

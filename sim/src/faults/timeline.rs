@@ -251,7 +251,7 @@ impl Timeline {
     /// Returns a node's phases up to `end_ms`, in order. There is a gap from each process start until its first reported role.
     pub fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, NodePhase)> {
         let mut life = Vec::new();
-        let mut now = Some((0, NodePhase::Off("not started yet".into())));
+        let mut current = Some((0, NodePhase::Off("not started yet".into())));
         for event in self.of(node) {
             let next = match &event.what {
                 EventKind::Up => None,
@@ -260,10 +260,16 @@ impl Timeline {
                 EventKind::Role { role, term } => Some(NodePhase::Is(*role, *term)),
                 _ => continue,
             };
-            let before = std::mem::replace(&mut now, next.map(|next| (event.at_ms, next)));
-            life.extend(before.map(|(since, phase)| (since..event.at_ms, phase)));
+
+            if let Some((since_ms, phase)) = current {
+                life.push((since_ms..event.at_ms, phase));
+            }
+            current = next.map(|phase| (event.at_ms, phase));
         }
-        life.extend(now.map(|(since, phase)| (since..end_ms, phase)));
+
+        if let Some((since_ms, phase)) = current {
+            life.push((since_ms..end_ms, phase));
+        }
         life
     }
 
@@ -301,20 +307,24 @@ pub struct Cut {
 
 /// Returns all partitions, in the order in which they ended.
 pub fn cuts(events: &[Event]) -> Vec<Cut> {
-    let (mut open, mut closed): (Vec<Cut>, Vec<Cut>) = Default::default();
+    let mut open: Vec<Cut> = Vec::new();
+    let mut closed: Vec<Cut> = Vec::new();
     for event in events {
-        let first = open.iter().position(
-            |cut| matches!(&event.what, EventKind::Fault(Fault::Ends(ended)) if cut.fault == **ended),
-        );
-        let ended = match (&event.what, first) {
-            (EventKind::Quiet | EventKind::Fault(Fault::Heal), _) => open.drain(..),
-            (_, Some(first)) => open.drain(first..=first),
-            (_, None) => open.drain(..0),
+        // An ending step closes only the oldest of several equal partitions.
+        let ended_positions = match &event.what {
+            EventKind::Quiet | EventKind::Fault(Fault::Heal) => 0..open.len(),
+            EventKind::Fault(Fault::Ends(ended)) => match open.iter().position(|cut| cut.fault == **ended) {
+                Some(oldest) => oldest..oldest + 1,
+                None => 0..0,
+            },
+            _ => 0..0,
         };
+        let ended = open.drain(ended_positions);
         closed.extend(ended.map(|cut| Cut {
             lasts: cut.lasts.start..event.at_ms,
             ..cut
         }));
+
         let (fault, leader) = match &event.what {
             EventKind::Aimed(leader) => (Fault::IsolateLeader, Some(*leader)),
             EventKind::Fault(fault) if fault.cuts() => (fault.clone(), None),
@@ -326,6 +336,7 @@ pub fn cuts(events: &[Event]) -> Vec<Cut> {
             leader,
         });
     }
+
     closed.extend(open);
     closed
 }
@@ -408,32 +419,27 @@ pub fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
 /// Whether a timeline is active and has no fault, start or change of role from the event `cursor` on. Advances `cursor` to its end.
 pub(crate) fn is_undisturbed(cursor: &mut usize) -> bool {
     CURRENT.with_borrow(|current| {
-        current.as_ref().is_some_and(|timeline| {
-            let mut new = timeline
-                .events
-                .iter()
-                .skip(std::mem::replace(cursor, timeline.events.len()));
-            !new.any(|event| {
-                matches!(
-                    event.what,
-                    EventKind::Fault(..) | EventKind::Up | EventKind::Role { .. }
-                )
-            })
-        })
+        let Some(timeline) = current else { return false };
+        let from = std::mem::replace(cursor, timeline.events.len());
+        let disturbs = |event: &Event| {
+            matches!(
+                event.what,
+                EventKind::Fault(..) | EventKind::Up | EventKind::Role { .. }
+            )
+        };
+        !timeline.events.iter().skip(from).any(disturbs)
     })
 }
 
 /// Applies the events from `cursor` on to the set of nodes that are cut off, and advances `cursor` past them.
 pub(crate) fn update_cut_off(cursor: &mut usize, nodes: &mut BTreeSet<u64>) {
-    CURRENT.with_borrow(|current| {
-        let Some(timeline) = current else { return };
-        let from = std::mem::replace(cursor, timeline.events.len());
-        for event in timeline.events.iter().skip(from) {
-            match (&event.what, event.who) {
-                (EventKind::CutOff(true), Origin::Node(node)) => nodes.insert(node),
-                (EventKind::CutOff(false), Origin::Node(node)) => nodes.remove(&node),
-                _ => continue,
-            };
+    read_new(cursor, |event| {
+        if let (EventKind::CutOff(is_cut_off), Origin::Node(node)) = (&event.what, event.who) {
+            if *is_cut_off {
+                nodes.insert(node);
+            } else {
+                nodes.remove(&node);
+            }
         }
     });
 }

@@ -27,8 +27,10 @@ enum Arguments {
     Side,
     /// The nodes at one end of a tunnel, and its MTU.
     Tunnel,
-    /// A crash, which takes the loss of unsynced writes. The flag says whether the machine also goes silent.
-    Crash(bool),
+    /// A crash, which takes the loss of unsynced writes. With `silent`, the machine doesn't reset its connections.
+    Crash {
+        silent: bool,
+    },
     /// A crash during a file operation, which takes an optional kind of file.
     CrashAtFile,
     /// A pause, which takes a duration.
@@ -71,8 +73,8 @@ static NAMES: [(&str, Arguments); 68] = [
         Direction(|a, b| Fault::Link(a, b, LinkKind::Breaking)),
     ),
     ("kill", Nodes(|node| Fault::crash(node, None))),
-    ("crash", Crash(false)),
-    ("power-cut", Crash(true)),
+    ("crash", Crash { silent: false }),
+    ("power-cut", Crash { silent: true }),
     ("start", Nodes(Fault::Start)),
     ("pause", Pause),
     ("slow-node", Nodes(|node| Fault::SlowNode(node, true))),
@@ -138,6 +140,7 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl Arguments {
+    /// The names of the fields, as error messages list them. A step may have only the fields that are named here.
     fn fields(&self) -> &'static str {
         match self {
             NoFields(_) => "",
@@ -149,26 +152,30 @@ impl Arguments {
             SlowLink => "from, to, by",
             Side => "nodes",
             Tunnel => "nodes, by",
-            Crash(_) | File(_) => "node or nodes, loses",
+            Crash { .. } | File(_) => "node or nodes, loses",
             CrashAtFile => "node or nodes, file",
             Pause => "node or nodes, for",
             SlowDisk | ClockJump | Line(_) => "node or nodes, by",
         }
     }
 
+    /// Whether some values of these fields give this fault.
     fn can_build(&self, fault: &Fault) -> bool {
         match (self, &fault.nodes()[..]) {
             (NoFields(known), _) => known == fault,
             (Time(build), _) => fault.lasts().is_some_and(|ms| build(ms) == *fault),
             (Node(build) | Nodes(build), [node]) => build(*node) == *fault,
             (Pair(build) | Direction(build), [a, b]) => build(*a, *b) == *fault,
-            (Crash(expected_silent), _) => {
-                matches!(fault, Fault::Crash { silent, loss: Some(_), .. } if silent == expected_silent)
+            (Crash { silent: expected }, _) => {
+                matches!(fault, Fault::Crash { silent, loss: Some(_), .. } if silent == expected)
             }
             (Line(property), _) => matches!(fault, Fault::Line(_, set, _) if set == property),
-            (File(build), [node]) => {
-                matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) if build(*node, *file) == *fault)
-            }
+            (File(build), [node]) => match fault {
+                Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
+                    build(*node, *file) == *fault
+                }
+                _ => false,
+            },
             (Side, _) => matches!(fault, Fault::Partition(_)),
             (Tunnel, _) => matches!(fault, Fault::TunnelMtu(..)),
             (CrashAtFile, _) => matches!(fault, Fault::CrashAtFile(_) | Fault::CrashAtFileKind(..)),
@@ -232,11 +239,13 @@ impl Fault {
             return fault.to_step(at_ms).replace(&LEADER.to_string(), "\"leader\"")
                 + &lasts.unwrap_or_default();
         }
+
         let mut out = format!("at = \"{}\"\ndo = \"{}\"\n", duration(at_ms), self.name());
         let mut add = |field: &str, value: &dyn std::fmt::Display| {
             // Writing to a string can't fail.
             let _ = writeln!(out, "{field} = {value}");
         };
+
         match (self, &self.nodes()[..]) {
             (Fault::Partition(_) | Fault::TunnelMtu(..), side) => add("nodes", &format!("{side:?}")),
             (Fault::OneWay(..) | Fault::Refuse(..) | Fault::Link(..), [from, to]) => {
@@ -249,30 +258,33 @@ impl Fault {
                 }
             }
         }
-        let quoted = |text: String| format!("\"{text}\"");
+
         if let Some(ms) = self.lasts() {
-            add("for", &quoted(duration(ms)));
+            add("for", &format!("\"{}\"", duration(ms)));
         }
-        match self {
-            Fault::Line(_, property, value) => add("by", &quoted(property.format(*value))),
-            Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
-                add("loses", &quoted(file.dir().into()))
-            }
-            Fault::TunnelMtu(_, bytes) => add("by", &quoted(LineProperty::Mtu.format(*bytes))),
-            Fault::CrashAtFileKind(_, file) => add("file", &quoted(file.dir().into())),
-            Fault::LateDisk(_, ms) | Fault::Link(.., LinkKind::Delayed(ms)) => {
-                add("by", &quoted(duration(*ms)))
-            }
-            Fault::Clock(_, ms) => {
-                let sign = if *ms < 0 { "-" } else { "" };
-                add("by", &quoted(format!("{sign}{}", duration(ms.unsigned_abs()))));
-            }
-            Fault::Crash { loss: Some(loss), .. } => {
-                add("loses", &quoted(format!("{loss:?}").to_lowercase()));
-            }
-            _ => {}
+        if let Some((field, text)) = self.detail_field() {
+            add(field, &format!("\"{text}\""));
         }
         out
+    }
+
+    /// The name and the text of the field that this fault has besides its nodes and its duration, if any.
+    fn detail_field(&self) -> Option<(&'static str, String)> {
+        match self {
+            Fault::Line(_, property, value) => Some(("by", property.format(*value))),
+            Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
+                Some(("loses", file.dir().into()))
+            }
+            Fault::TunnelMtu(_, bytes) => Some(("by", LineProperty::Mtu.format(*bytes))),
+            Fault::CrashAtFileKind(_, file) => Some(("file", file.dir().into())),
+            Fault::LateDisk(_, ms) | Fault::Link(.., LinkKind::Delayed(ms)) => Some(("by", duration(*ms))),
+            Fault::Clock(_, ms) => {
+                let sign = if *ms < 0 { "-" } else { "" };
+                Some(("by", format!("{sign}{}", duration(ms.unsigned_abs()))))
+            }
+            Fault::Crash { loss: Some(loss), .. } => Some(("loses", format!("{loss:?}").to_lowercase())),
+            _ => None,
+        }
     }
 
     /// Whether this ending step also ends overlapping faults of its kind. Clock jumps are cumulative, and each partition ends

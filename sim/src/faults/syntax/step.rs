@@ -9,7 +9,7 @@ use super::Arguments::{
     SlowLink, Time, Tunnel,
 };
 use super::break_words::{self, Translation};
-use super::{END_PREFIX, NAMES, names, node_id};
+use super::{Arguments, END_PREFIX, NAMES, names, node_id};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::in_force::InForce;
 use crate::faults::{Fault, FileKind, LEADER, LineProperty, LinkKind, Loss};
@@ -72,27 +72,18 @@ impl Step {
                 nodes + 1
             ));
         }
+
         let fields = Fields {
             step: self,
             nodes,
             joiners,
         };
         let mut timed = Vec::new();
-        for fault in fields.faults()? {
-            let until_ms = match &self.lasts {
-                Some(lasts) if fault.lasts().is_none() => {
-                    if fault.undone_by().is_none() {
-                        return Err(format!("`{}` can't be undone, so it takes no `for`", self.name));
-                    }
-                    let lasts = read_duration(&lasts.0).map_err(|e| format!("`for`: {e}"))?;
-                    Some(at_ms.saturating_add(lasts))
-                }
-                _ => None,
-            };
-            let fault = match fault.nodes().contains(&LEADER) {
-                true => self.on_leader(fault, until_ms.map(|until_ms| until_ms - at_ms))?,
-                false => fault,
-            };
+        for mut fault in fields.faults()? {
+            let until_ms = self.undone_at(&fault, at_ms)?;
+            if fault.nodes().contains(&LEADER) {
+                fault = self.on_leader(fault, until_ms.map(|until_ms| until_ms - at_ms))?;
+            }
             timed.push(TimedFault {
                 at_ms,
                 fault,
@@ -100,6 +91,24 @@ impl Step {
             });
         }
         Ok(timed)
+    }
+
+    /// When the step's `for` undoes a fault that begins at `at_ms`.
+    fn undone_at(&self, fault: &Fault, at_ms: u64) -> Result<Option<u64>, String> {
+        let Some(lasts) = &self.lasts else {
+            return Ok(None);
+        };
+
+        // A fault with a built-in duration already contains the `for`, and ends by itself.
+        if fault.lasts().is_some() {
+            return Ok(None);
+        }
+        if fault.undone_by().is_none() {
+            return Err(format!("`{}` can't be undone, so it takes no `for`", self.name));
+        }
+
+        let lasts_ms = read_duration(&lasts.0).map_err(|e| format!("`for`: {e}"))?;
+        Ok(Some(at_ms.saturating_add(lasts_ms)))
     }
 
     /// Wraps a fault that names the leader.
@@ -142,19 +151,28 @@ pub struct TimedFault {
 pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
     let mut listed = Vec::from_iter(timed);
     listed.sort_by_key(|timed| timed.at_ms);
-    let (mut steps, mut in_force) = (Vec::new(), InForce::default());
-    for next in listed.into_iter().map(Some).chain([None]) {
-        let is_earlier = |end_ms: &u64| next.is_none_or(|next| *end_ms < next.at_ms);
-        while let Some(end_ms) = in_force.next_end_ms().filter(is_earlier) {
+
+    let mut steps = Vec::new();
+    let mut in_force = InForce::default();
+    for next in listed {
+        // Ends at the same time come after this fault, so that one which continues another leaves no gap.
+        while let Some(end_ms) = in_force.next_end_ms()
+            && end_ms < next.at_ms
+        {
             steps.extend(in_force.end_due(end_ms).into_iter().map(|step| (end_ms, step)));
         }
-        let Some(next) = next else { break };
+
         let fault = next.with_own_end(timed);
-        match fault.is_ending() && next.until_ms.is_none() {
-            true => in_force.forget(&fault),
-            false => in_force.begin(&fault, next.until_ms),
+        if fault.is_ending() && next.until_ms.is_none() {
+            in_force.forget(&fault);
+        } else {
+            in_force.begin(&fault, next.until_ms);
         }
         steps.push((next.at_ms, fault));
+    }
+
+    while let Some(end_ms) = in_force.next_end_ms() {
+        steps.extend(in_force.end_due(end_ms).into_iter().map(|step| (end_ms, step)));
     }
     steps
 }
@@ -163,9 +181,13 @@ impl TimedFault {
     /// Returns the fault. Overlapping isolations of the leader may hit different nodes, which an ending step couldn't tell apart, so
     /// each of them carries its own duration.
     fn with_own_end(&self, all: &[TimedFault]) -> Fault {
-        let (Fault::IsolateLeader, Some(until_ms)) = (&self.fault, self.until_ms) else {
+        if self.fault != Fault::IsolateLeader {
             return self.fault.clone();
+        }
+        let Some(until_ms) = self.until_ms else {
+            return Fault::IsolateLeader;
         };
+
         let overlapping = all.iter().filter(|other| {
             other.fault == self.fault
                 && other.at_ms <= until_ms
@@ -187,6 +209,7 @@ const MAX_LATENCY_MS: u64 = 10_000;
 /// The highest allowed node id.
 pub const MOST: u64 = 20;
 
+/// Reads and checks the fields of a step, for a cluster of `nodes` founders and these `joiners`.
 struct Fields<'a> {
     step: &'a Step,
     nodes: u64,
@@ -194,36 +217,43 @@ struct Fields<'a> {
 }
 
 impl Fields<'_> {
-    fn known(&self, field: &str, node: u64) -> Result<u64, String> {
-        match (1..=self.nodes).contains(&node) || self.joiners.contains(&node) || node == LEADER {
-            true => Ok(node),
-            false => Err(format!(
-                "`{field}` is {node}; expected a node from 1 to {}, a joining node or \"leader\"",
-                self.nodes
-            )),
-        }
+    /// The founders and the joiners.
+    fn all_nodes(&self) -> impl Iterator<Item = u64> {
+        (1..=self.nodes).chain(self.joiners.iter().copied())
     }
 
+    /// Checks that a field names a node of the cluster, or the leader.
+    fn known(&self, field: &str, node: u64) -> Result<u64, String> {
+        if (1..=self.nodes).contains(&node) || self.joiners.contains(&node) || node == LEADER {
+            return Ok(node);
+        }
+
+        Err(format!(
+            "`{field}` is {node}; expected a node from 1 to {}, a joining node or \"leader\"",
+            self.nodes
+        ))
+    }
+
+    /// Reads a required field that names one node.
     fn one(&self, field: &str, value: Option<u64>) -> Result<u64, String> {
         let value = value.ok_or_else(|| format!("`{}` needs `{field}`, a node id", self.step.name))?;
         self.known(field, value)
     }
 
-    fn two(
-        &self,
-        (a, a_value): (&str, Option<u64>),
-        (b, b_value): (&str, Option<u64>),
-    ) -> Result<(u64, u64), String> {
-        let (first, second) = (self.one(a, a_value)?, self.one(b, b_value)?);
-        match first == second {
-            true if first == LEADER => Err(format!(
-                "`{a}` and `{b}` are both the leader; expected a node id in one"
-            )),
-            true => Err(format!(
-                "`{a}` and `{b}` are both {first}; expected two different nodes"
-            )),
-            false => Ok((first, second)),
-        }
+    /// Reads `node` and `other`.
+    fn pair(&self) -> Result<(u64, u64), String> {
+        let node = self.one("node", self.step.node)?;
+        let other = self.one("other", self.step.other)?;
+        check_different("`node` and `other`", node, other)?;
+        Ok((node, other))
+    }
+
+    /// Reads `from` and `to`.
+    fn direction(&self) -> Result<(u64, u64), String> {
+        let from = self.one("from", self.step.from)?;
+        let to = self.one("to", self.step.to)?;
+        check_different("`from` and `to`", from, to)?;
+        Ok((from, to))
     }
 
     /// Builds one fault for each named node.
@@ -292,6 +322,32 @@ impl Fields<'_> {
         Ok(Some(ms))
     }
 
+    /// Reads `by` as the value of a line's property.
+    fn line_value(&self, property: LineProperty) -> Result<u64, String> {
+        let expected = property.expected();
+        let Some(by) = &self.step.by else {
+            return Err(format!("`{}` needs `by`, {expected}", self.step.name));
+        };
+        property
+            .parse(by)
+            .ok_or_else(|| format!("`by` is `{by}`; expected {expected}"))
+    }
+
+    /// Reads `by` as the offset of a clock jump in milliseconds.
+    fn clock_offset(&self) -> Result<i64, String> {
+        let Some(by) = self.step.by.as_deref() else {
+            return Err("`clock-jump` needs `by`, such as `1h` or `-300ms`".to_owned());
+        };
+        let (sign, length) = match by.strip_prefix('-') {
+            Some(length) => (-1, length),
+            None => (1, by),
+        };
+
+        let ms = read_duration(length).map_err(|e| format!("`by`: {e}"))?;
+        let ms = i64::try_from(ms).map_err(|_| "`by` is too large")?;
+        Ok(sign * ms)
+    }
+
     /// Reads `for`, for faults that require it.
     fn lasts(&self) -> Result<u64, String> {
         let lasts = self.step.lasts.as_ref();
@@ -299,6 +355,7 @@ impl Fields<'_> {
         read_duration(&lasts.0).map_err(|e| format!("`for`: {e}"))
     }
 
+    /// Reads `loses` as the unsynced writes that a crash loses.
     fn loses(&self) -> Result<Loss, String> {
         match self.step.loses.as_deref() {
             None | Some("everything") => Ok(Loss::Everything),
@@ -329,8 +386,10 @@ impl Fields<'_> {
             ("from", step.from.is_some()),
             ("to", step.to.is_some()),
             ("by", step.by.is_some()),
+            // `file` is another name for `loses`.
             ("loses", step.loses.is_some() && !takes.ends_with("file")),
         ];
+
         for (field, _) in given.into_iter().filter(|(_, given)| *given) {
             if !takes.split([',', ' ']).any(|word| word == field) {
                 let takes = if takes.is_empty() { "no fields" } else { takes };
@@ -357,13 +416,13 @@ impl Fields<'_> {
             Translation::Links(fault) => {
                 self.reject_unused_fields("node, other")?;
                 if step.other.is_some() {
-                    let (node, other) = self.two(("node", step.node), ("other", step.other))?;
+                    let (node, other) = self.pair()?;
                     return Ok(vec![fault(node, other)]);
                 }
 
                 let node = self.one("node", step.node)?;
-                let all = (1..=self.nodes).chain(self.joiners.iter().copied());
-                let faults = Vec::from_iter(all.filter(|peer| *peer != node).map(|peer| fault(node, peer)));
+                let peers = self.all_nodes().filter(|peer| *peer != node);
+                let faults = Vec::from_iter(peers.map(|peer| fault(node, peer)));
                 if faults.is_empty() {
                     return Err(format!("`{}` needs a second node; raise `nodes`", step.name));
                 }
@@ -372,23 +431,34 @@ impl Fields<'_> {
         }
     }
 
+    /// Builds the steps that end the partitions which these fields would cause under this `name`.
+    fn ends_of(&self, name: &str) -> Result<Vec<Fault>, String> {
+        let step = Step {
+            name: name.to_owned(),
+            ..self.step.clone()
+        };
+        let fields = Fields { step: &step, ..*self };
+
+        let mut ends = Vec::new();
+        for fault in fields.faults()? {
+            let Some(end @ Fault::Ends(_)) = fault.undone_by() else {
+                return Err(format!(
+                    "`{name}` is not a partition; `{END_PREFIX}` applies only to partitions"
+                ));
+            };
+            ends.push(end);
+        }
+        Ok(ends)
+    }
+
+    /// Looks up the step's name, and builds its faults.
     fn faults(&self) -> Result<Vec<Fault>, String> {
         let step = self.step;
-        if let Some(cut) = step.name.strip_prefix(END_PREFIX) {
-            let cut = Step {
-                name: cut.to_owned(),
-                ..step.clone()
-            };
-            let cuts = Fields { step: &cut, ..*self }.faults()?;
-            let ends = cuts.iter().map(Fault::undone_by);
-            let ends = ends.map(|end| end.filter(|end| matches!(end, Fault::Ends(_))));
-            return ends.collect::<Option<_>>().ok_or_else(|| {
-                format!(
-                    "`{}` is not a partition; `{END_PREFIX}` applies only to partitions",
-                    cut.name
-                )
-            });
+        if let Some(name) = step.name.strip_prefix(END_PREFIX) {
+            return self.ends_of(name);
         }
+
+        // The words of `gridseal break` come first, because `cut` is also the name of a fault.
         if let Some(translation) = break_words::translation(&step.name, step.other.is_some()) {
             return self.translated(translation);
         }
@@ -408,43 +478,41 @@ impl Fields<'_> {
             ));
         };
         self.reject_unused_fields(takes.fields())?;
-        let time = |field: &str, text: &str| read_duration(text).map_err(|e| format!("`{field}`: {e}"));
+        self.build(takes)
+    }
+
+    /// Builds the faults from the fields that they take.
+    fn build(&self, takes: &Arguments) -> Result<Vec<Fault>, String> {
+        let step = self.step;
         match takes {
+            // Faults that take only nodes or a duration.
             NoFields(fault) => Ok(vec![fault.clone()]),
             Time(fault) => Ok(vec![fault(self.lasts()?)]),
             Node(fault) => Ok(vec![fault(self.one("node", step.node)?)]),
             Nodes(fault) => self.each(fault),
             Pair(fault) => {
-                let (a, b) = self.two(("node", step.node), ("other", step.other))?;
+                let (a, b) = self.pair()?;
                 Ok(vec![fault(a, b)])
             }
             Direction(fault) => {
-                let (from, to) = self.two(("from", step.from), ("to", step.to))?;
+                let (from, to) = self.direction()?;
                 Ok(vec![fault(from, to)])
             }
             Side => Ok(vec![Fault::Partition(self.side("partition")?)]),
+
+            // Faults that take a further field.
             Tunnel => Ok(vec![Fault::TunnelMtu(self.side("tunnel")?, self.tunnel_mtu()?)]),
-            Crash(silent) => {
-                let (silent, loss) = (*silent, Some(self.loses()?));
+            &Crash { silent } => {
+                let loss = Some(self.loses()?);
                 self.each(|node| Fault::Crash { node, silent, loss })
             }
-            Line(property) => {
-                let expected = property.expected();
-                let by = step
-                    .by
-                    .as_ref()
-                    .ok_or_else(|| format!("`{}` needs `by`, {expected}", step.name))?;
-                let value = property
-                    .parse(by)
-                    .ok_or_else(|| format!("`by` is `{by}`; expected {expected}"))?;
-                let fault = |node| Fault::Line(node, *property, value);
-                match (&step.node, &step.nodes) {
-                    (None, None) => Ok((1..=self.nodes)
-                        .chain(self.joiners.iter().copied())
-                        .map(fault)
-                        .collect()),
-                    _ => self.each(fault),
+            &Line(property) => {
+                let value = self.line_value(property)?;
+                let fault = |node| Fault::Line(node, property, value);
+                if step.node.is_none() && step.nodes.is_none() {
+                    return Ok(self.all_nodes().map(fault).collect());
                 }
+                self.each(fault)
             }
             File(fault) => {
                 let file = self.file("loses")?;
@@ -464,18 +532,26 @@ impl Fields<'_> {
                 None => self.each(|node| Fault::SlowDisk(node, true)),
             },
             SlowLink => {
-                let (from, to) = self.two(("from", step.from), ("to", step.to))?;
+                let (from, to) = self.direction()?;
                 let kind = self.latency()?.map_or(LinkKind::Slow, LinkKind::Delayed);
                 Ok(vec![Fault::Link(from, to, kind)])
             }
             ClockJump => {
-                let by = step.by.as_deref();
-                let by = by.ok_or("`clock-jump` needs `by`, such as `1h` or `-300ms`")?;
-                let (sign, by) = by.strip_prefix('-').map_or((1, by), |by| (-1, by));
-                let ms = sign * i64::try_from(time("by", by)?).map_err(|_| "`by` is too large")?;
+                let ms = self.clock_offset()?;
                 self.each(|node| Fault::Clock(node, ms))
             }
         }
+    }
+}
+
+/// Checks that two fields name different nodes. `fields` has their names, for the error.
+fn check_different(fields: &str, first: u64, second: u64) -> Result<(), String> {
+    if first != second {
+        Ok(())
+    } else if first == LEADER {
+        Err(format!("{fields} are both the leader; expected a node id in one"))
+    } else {
+        Err(format!("{fields} are both {first}; expected two different nodes"))
     }
 }
 
