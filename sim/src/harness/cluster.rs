@@ -1,7 +1,13 @@
 //! Runs the production node (`start`) on the simulated disk, network and clock.
+//!
+//! - [`ClusterSetup`] derives the configuration, the genesis and the keys from the case and its seed.
+//! - Each node's process samples its own state into the [`ClusterView`].
+//! - Nodes with a correct ledger must have the same running digest at the same log index, and must raise no alarm. A node with a corrupt
+//!   ledger is compared with them, never the reverse, and must raise one in time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,19 +49,39 @@ pub(crate) const IDLE_SAMPLE_INTERVAL_MS: u64 = 100;
 #[derive(Default)]
 pub struct ClusterView {
     /// For each sampled log index, the first node seen there and its ledger's running digest.
-    states: BTreeMap<u64, (u64, String)>,
+    states: BTreeMap<u64, FirstSeen>,
     /// The term and leader that each node last reported.
-    leaders: BTreeMap<u64, (u64, Option<u64>)>,
+    leaders: BTreeMap<u64, Leadership>,
     /// The applied index of each node's current process.
     applied: BTreeMap<u64, u64>,
-    /// The boot number and gateway of each node's latest process.
-    gateways: BTreeMap<u64, (u64, Gateway)>,
+    /// Each node's latest process.
+    processes: BTreeMap<u64, Process>,
     /// The key that each node's latest process signs with.
     signing_keys: BTreeMap<u64, PublicKey>,
     /// The detection state of each node with a corrupt ledger.
     divergences: BTreeMap<u64, Divergence>,
     /// The violations found so far.
     pub violations: Vec<Violation>,
+}
+
+/// The first sample at a log index, with which all later ones are compared.
+struct FirstSeen {
+    node: u64,
+    /// The running digest of its ledger.
+    state: String,
+}
+
+/// Who leads in which term, according to one node.
+struct Leadership {
+    term: u64,
+    leader: Option<u64>,
+}
+
+/// A node's process that has finished starting.
+struct Process {
+    /// The number of processes that its machine started before it.
+    boot: u64,
+    gateway: Gateway,
 }
 
 /// Tracks whether a node with a corrupt ledger has detected that.
@@ -67,9 +93,13 @@ struct Divergence {
     receiving_ms: u64,
     /// When it was last sampled.
     sampled_ms: u64,
-    /// Its applied index, and when that last changed.
-    applied: (u64, u64),
+    /// Its applied index.
+    applied: u64,
+    /// When that index last changed.
+    applied_ms: u64,
+    /// Whether it has raised an alarm.
     noticed: bool,
+    /// Whether the missing alarm was reported as a violation.
     reported: bool,
 }
 
@@ -78,10 +108,13 @@ pub type Shared = Arc<Mutex<ClusterView>>;
 
 /// Gives programs the gateways of the nodes whose ledgers compute correctly.
 pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::program::Gateways {
-    let (corrupt, view) = (case.corrupt.clone(), Arc::clone(view));
+    let corrupt = case.corrupt.clone();
+    let view = Arc::clone(view);
     Rc::new(move |node| {
-        let is_sound = !corrupt.get(&node).is_some_and(ByzantineConfig::is_of_ledger);
-        view.lock().gateway(node).filter(|_| is_sound).cloned()
+        if corrupt.get(&node).is_some_and(ByzantineConfig::is_of_ledger) {
+            return None;
+        }
+        view.lock().gateway(node).cloned()
     })
 }
 
@@ -95,25 +128,26 @@ impl ClusterView {
     /// Checks that a node's applied index never decreases and that all nodes have the same state at the same index.
     fn observe(&mut self, node: u64, applied: Option<u64>, state: String) {
         let Some(applied) = applied else { return };
-        if self
-            .applied
-            .insert(node, applied)
-            .is_some_and(|before| before > applied)
-        {
+
+        let before = self.applied.insert(node, applied);
+        if before.is_some_and(|before| before > applied) {
             self.record_violation(
                 "monotonic",
                 format!("the applied index of n{node} went back to {applied}"),
             );
         }
-        let (first_node, known) = self
-            .states
-            .entry(applied)
-            .or_insert_with(|| (node, state.clone()));
-        if *known != state {
+
+        // Equality is transitive, so comparing every node with the first one is enough.
+        let first = self.states.entry(applied).or_insert_with(|| FirstSeen {
+            node,
+            state: state.clone(),
+        });
+        if first.state != state {
             let what = format!(
-                "at entry {applied} n{node} has the state {}, but n{first_node} has {}",
+                "at entry {applied} n{node} has the state {}, but n{} has {}",
                 short(&state),
-                short(known)
+                first.node,
+                short(&first.state)
             );
             self.record_violation("agreement", what);
         }
@@ -123,27 +157,35 @@ impl ClusterView {
     fn observe_corrupt(&mut self, node: u64, applied: Option<u64>, state: &str, alarmed: bool) {
         let (at_ms, _) = trace::current();
         let divergence = self.divergences.entry(node).or_default();
-        let elapsed_ms = at_ms - std::mem::replace(&mut divergence.sampled_ms, at_ms);
+        let elapsed_ms = at_ms - divergence.sampled_ms;
+        divergence.sampled_ms = at_ms;
+
         if alarmed {
             divergence.noticed = true;
             divergence.since_ms = None;
             return;
         }
         let Some(applied) = applied else { return };
-        if applied != divergence.applied.0 {
-            divergence.applied = (applied, at_ms);
+
+        // Count the time in which the node could have noticed.
+        if applied != divergence.applied {
+            divergence.applied = applied;
+            divergence.applied_ms = at_ms;
         }
-        if let Some(since) = divergence.since_ms
-            && at_ms <= divergence.applied.1 + RECEIVING_WINDOW_MS
-        {
+        let is_receiving = at_ms <= divergence.applied_ms + RECEIVING_WINDOW_MS;
+        if is_receiving && let Some(since) = divergence.since_ms {
             divergence.receiving_ms += elapsed_ms.min(at_ms - since);
         }
+
+        // The sample proves nothing unless a correct node was sampled at the same index.
         let expected = self.states.get(&applied);
-        if expected.is_none_or(|(_, expected)| expected == state) {
+        if expected.is_none_or(|expected| expected.state == state) {
             return;
         }
+
         if divergence.since_ms.is_none() {
-            (divergence.since_ms, divergence.receiving_ms) = (Some(at_ms), 0);
+            divergence.since_ms = Some(at_ms);
+            divergence.receiving_ms = 0;
         }
         if divergence.receiving_ms > DETECTION_DEADLINE_MS && !divergence.reported {
             divergence.reported = true;
@@ -163,12 +205,12 @@ impl ClusterView {
 
     /// A node's gateway, available from its start until its next restart. Only its host knows whether the process is still running.
     pub fn gateway(&self, node: u64) -> Option<&Gateway> {
-        self.gateways.get(&node).map(|(_, gateway)| gateway)
+        self.processes.get(&node).map(|process| &process.gateway)
     }
 
     /// The boot number of the process that [`Self::gateway`] belongs to.
     pub fn life(&self, node: u64) -> u64 {
-        self.gateways.get(&node).map_or(0, |(boot, _)| *boot)
+        self.processes.get(&node).map_or(0, |process| process.boot)
     }
 
     /// The key that a node's latest process signs with, which may not be the registered one.
@@ -178,7 +220,7 @@ impl ClusterView {
 
     /// The newest version of the rules that is in force on any node.
     pub(crate) fn rules(&self) -> u64 {
-        let ledgers = self.gateways.values().map(|(_, gateway)| gateway.ledger());
+        let ledgers = self.processes.values().map(|process| process.gateway.ledger());
         ledgers
             .filter(|ledger| ledger.read().genesis().is_some())
             .map(|ledger| ledger.read().rules().into())
@@ -188,10 +230,17 @@ impl ClusterView {
 
     /// The leader of the newest term that any node knows.
     pub fn leader(&self) -> Option<u64> {
-        self.leaders
+        let newest = self
+            .leaders
             .values()
-            .max_by_key(|(term, leader)| (*term, leader.is_some()))?
-            .1
+            .max_by_key(|known| (known.term, known.leader.is_some()))?;
+        newest.leader
+    }
+
+    /// The gateways of all nodes but this one.
+    fn gateways_except(&self, node: u64) -> impl Iterator<Item = &Gateway> {
+        let others = self.processes.iter().filter(move |(other, _)| **other != node);
+        others.map(|(_, process)| &process.gateway)
     }
 
     /// The leader, if it and at least one other node are in a joint configuration, which needs majorities of the old and the new
@@ -199,9 +248,8 @@ impl ClusterView {
     pub fn leader_of_change(&self) -> Option<u64> {
         let leader = self.leader()?;
         let is_joint = |gateway: &Gateway| gateway.status().configs.len() > 1;
-        let mut others = self.gateways.iter().filter(|(node, _)| **node != leader);
-        let known = is_joint(self.gateway(leader)?) && others.any(|(_, (_, gateway))| is_joint(gateway));
-        known.then_some(leader)
+        let is_changing = is_joint(self.gateway(leader)?) && self.gateways_except(leader).any(is_joint);
+        is_changing.then_some(leader)
     }
 
     /// The leader, if its newest block is not certified yet and another node has applied that block and is therefore about to sign it.
@@ -211,10 +259,27 @@ impl ClusterView {
             let ledger = self.gateway(leader)?.ledger().read();
             (ledger.head()?.header.index, ledger.certified())
         };
-        let mut others = self.gateways.iter().filter(|(node, _)| **node != leader);
-        let signed = others.any(|(_, (_, gateway))| gateway.ledger().read().applied() >= Some(newest));
-        (signed && certified < Some(newest)).then_some(leader)
+
+        let has_applied = |gateway: &Gateway| gateway.ledger().read().applied() >= Some(newest);
+        let is_being_signed = self.gateways_except(leader).any(has_applied) && certified < Some(newest);
+        is_being_signed.then_some(leader)
     }
+
+    /// Forgets what a node's previous process reported, and records the key of the new one.
+    fn note_start(&mut self, config: &NodeConfig) {
+        let node = config.id;
+        self.applied.remove(&node);
+        if has_corrupt_ledger(config) {
+            self.divergences.entry(node).or_default().since_ms = None;
+        }
+        self.leaders.remove(&node);
+        self.processes.remove(&node);
+        self.signing_keys.insert(node, public(&config.node_key));
+    }
+}
+
+fn has_corrupt_ledger(config: &NodeConfig) -> bool {
+    config.falsify.is_some_and(|how| how.is_of_ledger())
 }
 
 /// The request size limit in bytes for some of the runs without large requests.
@@ -243,90 +308,16 @@ impl ClusterSetup {
     }
 
     pub(crate) fn of(case: &RunSpec, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
-        let (seed, founders) = (case.seed, case.nodes);
-        let rng = &mut Rng::fork(seed, "config");
-        let (epoch_ms, development) = match case.parties {
-            true => (PARTIES_EPOCH_LENGTH_MS, false),
-            false => (EPOCH_LENGTH_MS, true),
-        };
-        let mut text = format!("epoch_ms = {epoch_ms}\ndevelopment = {development}\n");
-        if case.is_wide_area() {
-            text += "network = \"wan\"\n";
-        }
-        for id in (1..=founders).chain(joiners.iter().copied()) {
-            let (ip, peer, founder) = (ip(id), peer(id), id <= founders);
-            let _ = writeln!(
-                text,
-                "[[node]]\nid = {id}\napi = \"{ip}:{API_PORT}\"\npeer = \"{peer}\"\ngenesis = {founder}"
-            );
-        }
-        let snapshot_after_entries = rng.pick(&[100, 400, 10_000]);
-        let keep_entries = rng.pick(&[5, 20, 200]);
-        // Epochs are archived while clients still settle, seal and correct them: singly, in pairs, or as many as exceed `keep_seals`.
-        let after_epochs = rng.pick(&[0, 2, 96]);
-        let keep_seals = rng.pick(&[0, 20, 100_000]);
-        // A low limit makes entries wait for archiving.
-        let most_seals = rng.pick(&[0, 30, 750_000]);
-        // A short timeout makes nodes report unknown outcomes.
-        let needs_time = case.is_wide_area() || case.probes_slow_disks();
-        let request_ms = *rng.pick(&[if needs_time { 10_000 } else { 1_000 }, 10_000]);
-        // In ledger time, every epoch that the clients use ended long ago.
-        let auto = rng.chance(PerMillion::percent(15)) && !case.parties && !case.has_programs();
-        let grace_epochs = rng.below(3);
-        // With small segments, the log is purged while clients work.
-        let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
-        let has_users_requests = case.has_programs() || case.trade.is_some();
-        // The actors' maximum backlog is a multiple of this limit.
-        let body_bytes =
-            match rng.chance(PerMillion::percent(50)) || case.mix.is_large() || has_users_requests {
-                true => 8 << 20,
-                false => SMALL_BODY,
-            };
-        // With a small cache, readers evict each other's data.
-        let cache_statements = rng.pick(&[0, 50, 300_000]);
-        // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.
-        let batch_bytes = rng.pick(&[4 << 10, 2 << 20]);
-        let drawn = format!(
-            "[log]\nsnapshot_after_entries = {snapshot_after_entries}\nkeep_entries = {keep_entries}\nsegment_bytes = {segment_bytes}\n\
-             batch_bytes = {batch_bytes}\n\
-             [archive]\nafter_epochs = {after_epochs}\nkeep_seals = {keep_seals}\nmost_seals = {most_seals}\n\
-             cache_statements = {cache_statements}\n\
-             [limits]\nbody_bytes = {body_bytes}\n\
-             [timing]\nrequest_ms = {request_ms}\n\
-             [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
-        );
-        text += match case.settings {
-            NodeSettings::Default => "",
-            NodeSettings::Drawn => &drawn,
-            NodeSettings::Archiving => {
-                "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0"
-            }
-        };
-
+        let text = cluster_file(case, joiners);
         let mut cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
-        cluster.timing = case.timing.map_or(cluster.timing, |own| own.0);
-        let mut genesis = Genesis {
-            salt: [7; 32],
-            created: Timestamp::new(EPOCH_MS).unwrap_or_default(),
-            epoch_ms,
-            nodes: (1..=founders)
-                .map(|id| (id, public(&node_key(seed, id, 0))))
-                .collect(),
-            admins: vec![public(&key(seed, "admin", 0))],
-            gateways: vec![public(&key(seed, "gateway", 0))],
-            development,
-        };
-        if case.parties {
-            genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
-            genesis.gateways.clear();
-            genesis = genesis.jointly(case.rules.unwrap_or(3));
-        } else if let Some(rules) = case.rules {
-            genesis = genesis.with_rules(rules).keeping_log(case.mix["audit"] > 0);
+        if let Some(own) = case.timing {
+            cluster.timing = own.0;
         }
+
         Ok(ClusterSetup {
-            seed,
+            seed: case.seed,
             cluster,
-            genesis,
+            genesis: genesis(case),
             corrupt: case.corrupt.clone(),
             wrong_from_ms: case.wrong_from_ms(),
             renewed: Arc::default(),
@@ -370,11 +361,120 @@ impl ClusterSetup {
     }
 }
 
+fn epoch_ms(case: &RunSpec) -> u64 {
+    if case.parties {
+        PARTIES_EPOCH_LENGTH_MS
+    } else {
+        EPOCH_LENGTH_MS
+    }
+}
+
+/// The text of a case's cluster file.
+fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
+    let mut text = format!("epoch_ms = {}\ndevelopment = {}\n", epoch_ms(case), !case.parties);
+    if case.is_wide_area() {
+        text += "network = \"wan\"\n";
+    }
+
+    for id in (1..=case.nodes).chain(joiners.iter().copied()) {
+        let ip = ip(id);
+        let peer = peer(id);
+        let is_founder = id <= case.nodes;
+        let _ = writeln!(
+            text,
+            "[[node]]\nid = {id}\napi = \"{ip}:{API_PORT}\"\npeer = \"{peer}\"\ngenesis = {is_founder}"
+        );
+    }
+
+    let drawn = draw_settings(case);
+    text += match case.settings {
+        NodeSettings::Default => "",
+        NodeSettings::Drawn => &drawn,
+        NodeSettings::Archiving => {
+            "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0"
+        }
+    };
+    text
+}
+
+/// Draws the settings of the cluster file. Each is drawn even if the case overrides it, so that the later ones stay the same.
+fn draw_settings(case: &RunSpec) -> String {
+    let rng = &mut Rng::fork(case.seed, "config");
+    let snapshot_after_entries = rng.pick(&[100, 400, 10_000]);
+    let keep_entries = rng.pick(&[5, 20, 200]);
+
+    // Epochs are archived while clients still settle, seal and correct them: singly, in pairs, or as many as exceed `keep_seals`.
+    let after_epochs = rng.pick(&[0, 2, 96]);
+    let keep_seals = rng.pick(&[0, 20, 100_000]);
+    // A low limit makes entries wait for archiving.
+    let most_seals = rng.pick(&[0, 30, 750_000]);
+
+    // A short timeout makes nodes report unknown outcomes.
+    let needs_time = case.is_wide_area() || case.probes_slow_disks();
+    let shortest_request_ms = if needs_time { 10_000 } else { 1_000 };
+    let request_ms = *rng.pick(&[shortest_request_ms, 10_000]);
+
+    // In ledger time, every epoch that the clients use ended long ago.
+    let auto = rng.chance(PerMillion::percent(15)) && !case.parties && !case.has_programs();
+    let grace_epochs = rng.below(3);
+
+    // With small segments, the log is purged while clients work.
+    let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
+
+    // The actors' maximum backlog is a multiple of this limit.
+    let has_users_requests = case.has_programs() || case.trade.is_some();
+    let allows_large = rng.chance(PerMillion::percent(50)) || case.mix.is_large() || has_users_requests;
+    let body_bytes = if allows_large { 8 << 20 } else { SMALL_BODY };
+
+    // With a small cache, readers evict each other's data.
+    let cache_statements = rng.pick(&[0, 50, 300_000]);
+    // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.
+    let batch_bytes = rng.pick(&[4 << 10, 2 << 20]);
+
+    format!(
+        "[log]\nsnapshot_after_entries = {snapshot_after_entries}\nkeep_entries = {keep_entries}\nsegment_bytes = {segment_bytes}\n\
+         batch_bytes = {batch_bytes}\n\
+         [archive]\nafter_epochs = {after_epochs}\nkeep_seals = {keep_seals}\nmost_seals = {most_seals}\n\
+         cache_statements = {cache_statements}\n\
+         [limits]\nbody_bytes = {body_bytes}\n\
+         [timing]\nrequest_ms = {request_ms}\n\
+         [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
+    )
+}
+
+/// The genesis of a case's cluster: a jointly founded one with three admins if it has several parties, or else a development cluster.
+fn genesis(case: &RunSpec) -> Genesis {
+    let seed = case.seed;
+    let mut genesis = Genesis {
+        salt: [7; 32],
+        created: Timestamp::new(EPOCH_MS).unwrap_or_default(),
+        epoch_ms: epoch_ms(case),
+        nodes: (1..=case.nodes)
+            .map(|id| (id, public(&node_key(seed, id, 0))))
+            .collect(),
+        admins: vec![public(&key(seed, "admin", 0))],
+        gateways: vec![public(&key(seed, "gateway", 0))],
+        development: !case.parties,
+    };
+
+    if case.parties {
+        genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
+        genesis.gateways.clear();
+        genesis = genesis.jointly(case.rules.unwrap_or(3));
+    } else if let Some(rules) = case.rules {
+        genesis = genesis.with_rules(rules).keeping_log(case.mix["audit"] > 0);
+    }
+    genesis
+}
+
 /// The values last recorded in the timeline for a node.
 #[derive(Default)]
 pub(super) struct LastRecorded {
+    /// Its role and term.
     role: Option<(Role, u64)>,
+    /// The indexes of its newest certified block and of its newest block.
     certified: Option<(u64, u64)>,
+    /// The number of its alarms.
     alarms: usize,
 }
 
@@ -386,17 +486,21 @@ impl LastRecorded {
             Role::Leads if !status.voters.contains(&id) => Role::Seeks,
             role => role,
         };
-        if self.role.replace((role, status.term)) != Some((role, status.term)) {
+        if self.role != Some((role, status.term)) {
+            self.role = Some((role, status.term));
             timeline::note(EventKind::Role {
                 role,
                 term: status.term,
             });
         }
+
         if let Some((index, head)) = certified
-            && std::mem::replace(&mut self.certified, certified) != certified
+            && self.certified != certified
         {
+            self.certified = certified;
             timeline::note(EventKind::Certified(index, head));
         }
+
         for alarm in status.alarms.iter().skip(self.alarms) {
             timeline::note(EventKind::Alarm(alarm.clone()));
         }
@@ -404,9 +508,61 @@ impl LastRecorded {
     }
 }
 
+/// Samples one process of a node into the timeline and the [`ClusterView`].
+struct Sampler<'a> {
+    node: u64,
+    is_corrupt: bool,
+    gateway: &'a Gateway,
+    view: &'a Shared,
+    recorded: LastRecorded,
+    /// The applied index and the running digest that were last compared with the other nodes'.
+    compared: Option<(Option<u64>, Digest)>,
+}
+
+impl Sampler<'_> {
+    /// Takes a sample. Breaks if a node with a correct ledger has raised an alarm, so that this is reported only once.
+    fn sample(&mut self) -> ControlFlow<()> {
+        let node = self.node;
+        let status = self.gateway.status();
+        let has_alarm = !status.alarms.is_empty();
+
+        let ledger = self.gateway.ledger().read();
+        let head = ledger.head().map(|block| block.header.index);
+        let certified = ledger.certified().zip(head);
+        let applied = ledger.applied();
+        let state = ledger.state();
+        drop(ledger);
+
+        self.recorded.record_changes(node, &status, certified);
+
+        let mut view = self.view.lock();
+        if self.is_corrupt {
+            view.observe_corrupt(node, applied, &state.to_string(), has_alarm);
+        } else if self.compared != Some((applied, state)) {
+            self.compared = Some((applied, state));
+            view.observe(node, applied, state.to_string());
+        }
+        let leadership = Leadership {
+            term: status.term,
+            leader: status.leader,
+        };
+        view.leaders.insert(node, leadership);
+
+        if has_alarm && !self.is_corrupt {
+            let what = format!(
+                "n{node} is healthy, but raised an alarm: {}",
+                status.alarms.join("; ")
+            );
+            view.record_violation("alarm", what);
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
+}
+
 /// A node's process: starts the production node and samples its state until it stops.
 async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
-    let (id, boot) = (machine.id, machine.boot);
+    let id = machine.id;
     let mut config = setup.config(id);
     let view = setup.view;
     let wrong_from_ms = setup.wrong_from_ms.get(&id);
@@ -414,17 +570,9 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         config.falsify = None;
     }
 
-    let is_corrupt = config.falsify.is_some_and(|how| how.is_of_ledger());
-    {
-        let mut view = view.lock();
-        view.applied.remove(&id);
-        if is_corrupt {
-            view.divergences.entry(id).or_default().since_ms = None;
-        }
-        view.leaders.remove(&id);
-        view.gateways.remove(&id);
-        view.signing_keys.insert(id, public(&config.node_key));
-    }
+    let is_corrupt = has_corrupt_ledger(&config);
+    view.lock().note_start(&config);
+
     let synced = machine.disk.synced();
     let seams = Seams {
         disk: Arc::new(machine.disk),
@@ -434,42 +582,28 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     };
     let node = start(config, seams).await.map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();
-    view.lock().gateways.insert(id, (boot, gateway.clone()));
-    let mut recorded = LastRecorded::default();
+    let process = Process {
+        boot: machine.boot,
+        gateway: gateway.clone(),
+    };
+    view.lock().processes.insert(id, process);
+
+    let mut sampler = Sampler {
+        node: id,
+        is_corrupt,
+        gateway: &gateway,
+        view: &view,
+        recorded: LastRecorded::default(),
+        compared: None,
+    };
     let sample = async {
-        let (mut observed, mut busy_until_ms) = (None, 0);
+        let mut busy_until_ms = 0;
         loop {
-            let status = gateway.status();
-            let (applied, state, certified) = {
-                let ledger = gateway.ledger().read();
-                let certified = ledger
-                    .certified()
-                    .zip(ledger.head().map(|block| block.header.index));
-                (ledger.applied(), ledger.state(), certified)
-            };
-            recorded.record_changes(id, &status, certified);
-            let alarmed = !is_corrupt && !status.alarms.is_empty();
-            {
-                let mut view = view.lock();
-                if is_corrupt {
-                    view.observe_corrupt(id, applied, &state.to_string(), !status.alarms.is_empty());
-                } else if observed.replace((applied, state)) != Some((applied, state)) {
-                    view.observe(id, applied, state.to_string());
-                }
-                view.leaders.insert(id, (status.term, status.leader));
-                if alarmed {
-                    view.record_violation(
-                        "alarm",
-                        format!(
-                            "n{id} is healthy, but raised an alarm: {}",
-                            status.alarms.join("; ")
-                        ),
-                    );
-                }
-            }
-            if alarmed {
+            if sampler.sample().is_break() {
                 return std::future::pending().await;
             }
+
+            // Sample often for a while after each sync, and rarely otherwise.
             if machine.time.now_ms() < busy_until_ms {
                 sleep(SAMPLE_INTERVAL).await;
             } else if let Ok(()) =
@@ -479,6 +613,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
             }
         }
     };
+
     let mut stop = machine.stop;
     tokio::select! {
         why = node.stopped() => return Err(why),

@@ -6,8 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Violation;
+use checkers::consensus::raft::Finding;
 use checkers::signatures::chains::Chains;
 use checkers::{wal, wording};
+use ledger::{Digest, Ledger};
 use server::gateway::{Backend as _, Gateway};
 
 use crate::case::RunSpec;
@@ -21,20 +23,24 @@ pub(super) const REFUSED: &str = "a forgery refused";
 const INTERVAL_MS: u64 = 50;
 const HOUR_MS: u64 = 3_600_000;
 
+/// The checks of a run with forgers.
 #[derive(Default)]
 pub(super) struct Dishonest {
+    /// The nodes that forge snapshots or log entries.
     forgers: BTreeSet<u64>,
     /// The forgers, and the nodes with a corrupt ledger.
     faulty: BTreeSet<u64>,
     pub(super) forges_log: bool,
-    /// Receivers and senders.
+    /// The receiver and the sender of each refused snapshot.
     refused: BTreeSet<(u64, u64)>,
     /// The blocks that were compared.
     compared: BTreeSet<u64>,
     chains: Chains,
     /// The lowest number of uncertified blocks on an honest node, at the last sample of a forged log.
     uncertified: usize,
+    /// The checkers that have reported a violation.
     reported: BTreeSet<&'static str>,
+    /// When the next sample is due.
     next_ms: u64,
 }
 
@@ -43,8 +49,12 @@ impl Dishonest {
         let mut all = Dishonest::default();
         for (node, how) in &case.corrupt {
             let forges = how.what.forges_snapshots() || how.what.forges_log();
-            all.forgers.extend(forges.then_some(*node));
-            all.faulty.extend((forges || how.is_of_ledger()).then_some(*node));
+            if forges {
+                all.forgers.insert(*node);
+            }
+            if forges || how.is_of_ledger() {
+                all.faulty.insert(*node);
+            }
             all.forges_log |= how.what.forges_log();
         }
         all
@@ -57,6 +67,7 @@ impl Dishonest {
             return Vec::new();
         }
         self.next_ms = at_ms + INTERVAL_MS;
+
         let honest = world
             .nodes()
             .iter()
@@ -64,63 +75,77 @@ impl Dishonest {
         let honest: Vec<_> = honest
             .filter_map(|host| Some((host.id(), view.gateway(host.id())?)))
             .collect();
+
         let mut found = Vec::new();
         for (node, gateway) in &honest {
-            for (sender, notice) in gateway
-                .refused_snapshots()
-                .into_iter()
-                .filter(|(sender, _)| self.refused.insert((*node, *sender)))
-            {
-                // With a forged log, honest nodes can have different histories, and rightly refuse each other's snapshots.
-                if !self.faulty.contains(&sender) && !self.forges_log {
-                    found.push(("forgery", format!("n{sender} is honest, but n{node} {notice}")));
-                }
-                timeline::note_of(*node, EventKind::Refuses { sender, notice });
-            }
+            self.check_refusals(*node, gateway, &mut found);
             found.extend(self.check_certified(gateway, view).map(|what| ("forgery", what)));
         }
         if self.forges_log {
             self.check_forged_log(world, &honest, &mut found);
         }
-        found.retain(|(checker, _)| self.reported.insert(checker));
-        found
-            .into_iter()
-            .map(|(checker, what)| Violation { at_ms, checker, what })
-            .collect()
+
+        let mut violations = Vec::new();
+        for (checker, what) in found {
+            let is_first = self.reported.insert(checker);
+            if is_first {
+                violations.push(Violation { at_ms, checker, what });
+            }
+        }
+        violations
+    }
+
+    /// Records whose snapshots an honest node has newly refused, and checks that the senders deserved it.
+    fn check_refusals(&mut self, node: u64, gateway: &Gateway, found: &mut Vec<Finding>) {
+        for (sender, notice) in gateway.refused_snapshots() {
+            let is_new = self.refused.insert((node, sender));
+            if !is_new {
+                continue;
+            }
+
+            // With a forged log, honest nodes can have different histories, and rightly refuse each other's snapshots.
+            if !self.faulty.contains(&sender) && !self.forges_log {
+                found.push(("forgery", format!("n{sender} is honest, but n{node} {notice}")));
+            }
+            timeline::note_of(node, EventKind::Refuses { sender, notice });
+        }
     }
 
     /// Compares an honest node's newest certified block with the forger's true one.
     fn check_certified(&mut self, honest: &Gateway, view: &ClusterView) -> Option<String> {
         let forger = *self.forgers.first()?;
-        let (truth, ledger) = (view.gateway(forger)?.ledger().read(), honest.ledger().read());
-        let index = ledger
-            .certified()
-            .filter(|index| Some(*index) <= truth.applied())?;
+        let truth = view.gateway(forger)?.ledger().read();
+        let ledger = honest.ledger().read();
+
+        // There is nothing to compare with until the forger has applied that entry too.
+        let index = ledger.certified()?;
+        if Some(index) > truth.applied() {
+            return None;
+        }
+
         let block = ledger.block(index)?;
         self.compared.insert(index);
-        truth
+        if truth
             .block(index)
-            .is_none_or(|true_block| true_block.digest != block.digest)
-            .then(|| {
-                let signers = wording::nodes(block.signatures.keys());
-                format!("{signers} certified block {index}, which they computed from what n{forger} forged")
-            })
+            .is_some_and(|true_block| true_block.digest == block.digest)
+        {
+            return None;
+        }
+
+        let signers = wording::nodes(block.signatures.keys());
+        Some(format!(
+            "{signers} certified block {index}, which they computed from what n{forger} forged"
+        ))
     }
 
-    fn check_forged_log(
-        &mut self,
-        world: &World,
-        honest: &[(u64, &Gateway)],
-        found: &mut Vec<(&'static str, String)>,
-    ) {
-        let clock_ms = world
-            .nodes()
-            .iter()
-            .map(|host| host.clock().now_ms())
-            .max()
-            .unwrap_or(0);
-        let (mut computed, mut uncertified) = (BTreeMap::new(), Vec::new());
-        for (node, gateway) in honest {
+    /// Checks what must hold for the honest nodes even though the leader forges the log.
+    fn check_forged_log(&mut self, world: &World, honest: &[(u64, &Gateway)], found: &mut Vec<Finding>) {
+        let clocks = world.nodes().iter().map(|host| host.clock().now_ms());
+        let latest_clock_ms = clocks.max().unwrap_or(0);
+
+        let mut first_seen = BTreeMap::new();
+        let mut uncertified = Vec::new();
+        for &(node, gateway) in honest {
             if let Some(alarm) = gateway.status().alarms.first() {
                 found.push((
                     "alarm",
@@ -133,50 +158,69 @@ impl Dishonest {
                     format!("node {node}: the log can't be compacted: {why}"),
                 ));
             }
+
             let ledger = gateway.ledger().read();
-            if ledger.now().get() > clock_ms + HOUR_MS {
+            if ledger.now().get() > latest_clock_ms + HOUR_MS {
                 found.push((
                     "time",
                     format!("the ledger time of n{node} is over an hour ahead of every clock"),
                 ));
             }
-            uncertified.push(
-                ledger
-                    .blocks(0, usize::MAX)
-                    .filter(|block| !block.certified)
-                    .count(),
-            );
-            let mut certifiable = None;
-            for block in ledger.blocks(0, usize::MAX) {
-                let (index, own) = (block.header.index, (*node, block.digest));
-                self.compared.insert(index);
-                self.chains.add(index, block.digest.0, block.header.previous.0);
-                let (other, digest) = *computed.entry(index).or_insert(own);
-                if digest != block.digest {
-                    found.push((
-                        "agreement",
-                        format!("block {index} differs between n{other} and n{node}"),
-                    ));
-                }
-                // A forger can add its own signature to any header, and those that it received but never logged.
-                let mut signers: BTreeSet<u64> = honest.iter().map(|(node, _)| *node).collect();
-                signers.retain(|node| self.chains.has_signed(*node, block.digest.0));
-                signers.extend(block.signatures.keys().chain(&self.forgers));
-                if block.voters.certified_by(&signers) {
-                    certifiable = Some(block.digest.0);
-                }
-            }
-            found.extend(certifiable.and_then(|block| self.chains.certified(block)));
+
+            let blocks = ledger.blocks(0, usize::MAX);
+            uncertified.push(blocks.filter(|block| !block.certified).count());
+            self.check_blocks(node, &ledger, honest, &mut first_seen, found);
         }
+        self.uncertified = uncertified.into_iter().min().unwrap_or(0);
+
+        // The disks show what the honest nodes have signed, even if no log has the signature.
         for host in world
             .nodes()
             .iter()
             .filter(|host| !self.faulty.contains(&host.id()))
         {
-            let signed = wal::signed(host.disk());
-            found.extend(signed.and_then(|(_, block)| self.chains.signed(host.id(), block)));
+            if let Some((_, block)) = wal::signed(host.disk()) {
+                found.extend(self.chains.signed(host.id(), block));
+            }
         }
-        self.uncertified = uncertified.into_iter().min().unwrap_or(0);
+    }
+
+    /// Compares a node's blocks with those of the other honest nodes, and checks the newest for which a forger could present a
+    /// certificate. `first_seen` has, by index, the first node of this sample that had a block there, and that block's digest.
+    fn check_blocks(
+        &mut self,
+        node: u64,
+        ledger: &Ledger,
+        honest: &[(u64, &Gateway)],
+        first_seen: &mut BTreeMap<u64, (u64, Digest)>,
+        found: &mut Vec<Finding>,
+    ) {
+        let mut certifiable = None;
+        for block in ledger.blocks(0, usize::MAX) {
+            let index = block.header.index;
+            self.compared.insert(index);
+            self.chains.add(index, block.digest.0, block.header.previous.0);
+
+            let (other, digest) = *first_seen.entry(index).or_insert((node, block.digest));
+            if digest != block.digest {
+                found.push((
+                    "agreement",
+                    format!("block {index} differs between n{other} and n{node}"),
+                ));
+            }
+
+            // A forger can add its own signature to any header, and those that it received but never logged.
+            let mut signers: BTreeSet<u64> = honest.iter().map(|(node, _)| *node).collect();
+            signers.retain(|node| self.chains.has_signed(*node, block.digest.0));
+            signers.extend(block.signatures.keys().chain(&self.forgers));
+            if block.voters.certified_by(&signers) {
+                certifiable = Some(block.digest.0);
+            }
+        }
+
+        if let Some(block) = certifiable {
+            found.extend(self.chains.certified(block));
+        }
     }
 
     /// Adds the counters and the evidence.
@@ -186,10 +230,13 @@ impl Dishonest {
             .iter()
             .filter(|(_, sender)| self.forgers.contains(sender));
         report.count(REFUSED, refused.count() as u64);
-        let checkers: &[&'static str] = match self.forges_log {
-            true => &["forgery", "agreement", "one history"],
-            false if self.forgers.is_empty() => &[],
-            false => &["forgery"],
+
+        let checkers: &[&'static str] = if self.forges_log {
+            &["forgery", "agreement", "one history"]
+        } else if self.forgers.is_empty() {
+            &[]
+        } else {
+            &["forgery"]
         };
         for checker in checkers {
             report.checked(checker, self.compared.len() as u64, "block(s) compared");

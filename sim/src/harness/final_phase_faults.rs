@@ -31,11 +31,19 @@ const DOWNTIME_MS: RangeInclusive<u64> = 1..=4_000;
 pub(crate) struct FinalPhaseFaults {
     /// The node that is kept down until the clients clear [`roster::Roster::away`].
     away: Option<u64>,
-    /// That node after its restart, and the time until which a snapshot transfer to it is interrupted.
-    restarted: Option<(u64, u64)>,
+    /// That node after its restart.
+    restarted: Option<Restarted>,
     rng: Rng,
     roster: roster::Shared,
     view: Arc<Mutex<ClusterView>>,
+}
+
+/// A node that has come back and may need a snapshot.
+#[derive(Clone, Copy)]
+struct Restarted {
+    node: u64,
+    /// The time until which a snapshot transfer to it is interrupted.
+    until_ms: u64,
 }
 
 impl FinalPhaseFaults {
@@ -49,9 +57,10 @@ impl FinalPhaseFaults {
         view: Arc<Mutex<ClusterView>>,
     ) -> Self {
         let mut absence = Rng::fork(seed, "absence");
-        let away =
-            (can_spare_a_node && absence.chance(PerMillion::percent(50))).then(|| absence.within(1..=nodes));
+        let keeps_one_down = can_spare_a_node && absence.chance(PerMillion::percent(50));
+        let away = keeps_one_down.then(|| absence.within(1..=nodes));
         roster.lock().away = away;
+
         FinalPhaseFaults {
             away,
             restarted: None,
@@ -68,50 +77,82 @@ impl FinalPhaseFaults {
 
     /// Injects the faults that are due now. Returns a coverage label if one of them is rare.
     pub(crate) fn inject(&mut self, world: &mut World) -> Option<&'static str> {
+        self.keep_node_down(world);
+        if let Some(label) = self.interrupt_snapshot(world) {
+            return Some(label);
+        }
+        self.cut_leaders_power(world)
+    }
+
+    /// Keeps the chosen node down from the end of the planned faults until the clients want it back.
+    fn keep_node_down(&mut self, world: &mut World) {
+        let Some(node) = self.away else { return };
         let now = world.now_ms();
-        if let Some(node) = self.away {
-            // A restart that was under way when the faults ended brings the node up once more.
-            let is_up = world
-                .nodes()
-                .iter()
-                .any(|host| host.id() == node && host.is_running());
-            if now == world.quiet_from_ms() || (now > world.quiet_from_ms() && is_up) {
-                world.schedule(now, power_loss(node));
-            }
-            if self.roster.lock().away.is_none() {
-                world.schedule(now, Fault::Start(node));
-                self.away = None;
-                self.restarted = Some((node, now + SNAPSHOT_WINDOW_MS));
-            }
+
+        // A restart that was under way when the faults ended brings the node up once more.
+        let is_up = world
+            .nodes()
+            .iter()
+            .any(|host| host.id() == node && host.is_running());
+        if now == world.quiet_from_ms() || (now > world.quiet_from_ms() && is_up) {
+            world.schedule(now, power_loss(node));
         }
-        if let Some((node, until)) = self.restarted {
-            if receives_snapshot(world, node) {
+
+        if self.roster.lock().away.is_none() {
+            world.schedule(now, Fault::Start(node));
+            self.away = None;
+            self.restarted = Some(Restarted {
+                node,
+                until_ms: now + SNAPSHOT_WINDOW_MS,
+            });
+        }
+    }
+
+    /// Resets the restarted node's connections once, while it receives a snapshot. Returns a coverage label if it did.
+    fn interrupt_snapshot(&mut self, world: &mut World) -> Option<&'static str> {
+        let Restarted { node, until_ms } = self.restarted?;
+        let now = world.now_ms();
+        if !receives_snapshot(world, node) {
+            if now >= until_ms {
                 self.restarted = None;
-                let others = self.roster.lock().members.clone();
-                for other in others.into_iter().filter(|other| *other != node) {
-                    world.schedule(now, Fault::Reset(node, other));
-                }
-                return Some("a snapshot that was sent broke off");
             }
-            self.restarted = self.restarted.filter(|_| now < until);
+            return None;
         }
+
+        self.restarted = None;
+        let members = self.roster.lock().members.clone();
+        for other in members.into_iter().filter(|other| *other != node) {
+            world.schedule(now, Fault::Reset(node, other));
+        }
+        Some("a snapshot that was sent broke off")
+    }
+
+    /// Cuts the power of the leader, or of all nodes, if the clients asked for that and a block is being signed. Returns a coverage
+    /// label if it did.
+    fn cut_leaders_power(&mut self, world: &mut World) -> Option<&'static str> {
         if !self.roster.lock().doomed {
             return None;
         }
         let leader = self.view.lock().leader_of_signed()?;
         self.roster.lock().doomed = false;
-        let power_loss_ms = now + self.rng.within(POWER_LOSS_DELAY_MS);
+
+        let power_loss_ms = world.now_ms() + self.rng.within(POWER_LOSS_DELAY_MS);
         let all_nodes = self.rng.chance(PerMillion::percent(50));
+
+        // The node that is kept down is left out, because it must not be started yet.
         let members = self.roster.lock().members.clone();
         let loses_power = |node: &u64| *node == leader || (all_nodes && self.away != Some(*node));
         for node in members.into_iter().filter(loses_power) {
+            let restart_ms = power_loss_ms + self.rng.within(DOWNTIME_MS);
             world.schedule(power_loss_ms, power_loss(node));
-            world.schedule(power_loss_ms + self.rng.within(DOWNTIME_MS), Fault::Start(node));
+            world.schedule(restart_ms, Fault::Start(node));
         }
-        Some(match all_nodes {
-            true => "all lost power behind their last block",
-            false => "a leader lost power behind its last block",
-        })
+
+        if all_nodes {
+            Some("all lost power behind their last block")
+        } else {
+            Some("a leader lost power behind its last block")
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use checkers::history::services::Services;
 use checkers::market;
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
+use ledger::Ledger;
 use loggen::{Archiving, Log, Rng};
 
 use crate::harness::product::Product;
@@ -22,6 +23,7 @@ pub(crate) fn check(seed: u64) -> Vec<(&'static str, String)> {
 
 fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     let (snapshots, mut violations) = compare_with_archiving(log, &mut Rng(seed));
+
     let (comparison, differences) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
     violations.extend(differences.into_iter().map(|what| ("replay", what)));
     let mismatches = comparison.differences.iter();
@@ -29,6 +31,7 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     violations.extend(invariants::check(&comparison.book));
     let broken = market::check::<Product>(&comparison.book.markets, &Services::default());
     violations.extend(broken.into_iter().map(|what| (market::CHECKER, what)));
+
     for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
     }
@@ -38,36 +41,20 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
 /// Applies a log to two ledgers and compares them: one keeps everything in memory, the other archives epochs and restarts at random.
 /// Returns snapshots of the first ledger, and the violations.
 fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>) {
-    let mut in_memory = ledger::Ledger::new();
+    let mut in_memory = Ledger::new();
     let mut archiving = Archiving::default();
-    let (mut snapshots, mut violations) = (Snapshots::new(), Vec::new());
+    let mut snapshots = Snapshots::new();
+    let mut violations = Vec::new();
+
     for (index, payload) in &log.entries {
-        match payload {
-            Payload::App(bytes) => {
-                if in_memory.apply_raw(*index, bytes) != archiving.apply(*index, bytes) {
-                    violations.push((
-                        "replay",
-                        format!("at entry {index} the archiving ledger returns a different result"),
-                    ));
-                    break;
-                }
-            }
-            Payload::Membership(configs) => {
-                in_memory.apply_membership(*index, configs.clone());
-                archiving.ledger.apply_membership(*index, configs.clone());
-            }
-            Payload::Blank => {
-                in_memory.apply_blank(*index);
-                archiving.ledger.apply_blank(*index);
-            }
-        }
-        if in_memory.state() != archiving.ledger.state() {
+        if let Some(difference) = apply_to_both(&mut in_memory, &mut archiving, *index, payload) {
             violations.push((
                 "replay",
-                format!("at entry {index} the archiving ledger has a different running digest"),
+                format!("at entry {index} the archiving ledger {difference}"),
             ));
             break;
         }
+
         match rng.below(8) {
             0 => drop(archiving.evict()),
             1..=3 => while archiving.evict() {},
@@ -82,21 +69,57 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
             }
             _ => {}
         }
+
         if rng.chance(8) {
-            let digest =
-                |ledger: &ledger::Ledger| Some(ledger.checkpoint()?.digest(&[], &mut Default::default()));
-            let differs = digest(&archiving.ledger).is_some_and(|found| Some(found) != digest(&in_memory));
-            if differs || archiving.ledger.check_derived().is_err() {
+            if !has_valid_checkpoint(&archiving.ledger, &in_memory) {
                 violations.push((
                     "replay",
                     format!("at entry {index} the archiving ledger's checkpoint would be refused"),
                 ));
             }
+
+            // Each snapshot counts as that of another node.
             let node = 1 + snapshots.len() as u64;
             snapshots.insert(*index, vec![(node, in_memory.snapshot().into())]);
         }
     }
     (snapshots, violations)
+}
+
+/// Applies an entry to both ledgers, and says how the archiving one differs, if it does.
+fn apply_to_both(
+    in_memory: &mut Ledger,
+    archiving: &mut Archiving,
+    index: u64,
+    payload: &Payload,
+) -> Option<&'static str> {
+    match payload {
+        Payload::App(bytes) => {
+            if in_memory.apply_raw(index, bytes) != archiving.apply(index, bytes) {
+                return Some("returns a different result");
+            }
+        }
+        Payload::Membership(configs) => {
+            in_memory.apply_membership(index, configs.clone());
+            archiving.ledger.apply_membership(index, configs.clone());
+        }
+        Payload::Blank => {
+            in_memory.apply_blank(index);
+            archiving.ledger.apply_blank(index);
+        }
+    }
+
+    if in_memory.state() != archiving.ledger.state() {
+        return Some("has a different running digest");
+    }
+    None
+}
+
+/// Whether a node would accept the archiving ledger's checkpoint: its digest, if it has one, is right, and so is its derived state.
+fn has_valid_checkpoint(archiving: &Ledger, in_memory: &Ledger) -> bool {
+    let digest = |ledger: &Ledger| Some(ledger.checkpoint()?.digest(&[], &mut Default::default()));
+    let differs = digest(archiving).is_some_and(|found| Some(found) != digest(in_memory));
+    !differs && archiving.check_derived().is_ok()
 }
 
 #[cfg(test)]

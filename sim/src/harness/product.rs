@@ -1,4 +1,6 @@
 //! Adapts the product's ledger to the checkers' [`Subject`] interface.
+//!
+//! It only converts and compares. What is right is decided by the checkers, which don't depend on the product.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,11 +30,12 @@ impl Subject for Product {
     }
 
     fn restore(snapshot: &[u8]) -> Result<Self, String> {
-        Ledger::restore(
-            server::audit::kept_log::Contents::split(snapshot).map_or(snapshot, |(_, ledger)| ledger),
-        )
-        .map(Product)
-        .map_err(|error| error.to_string())
+        // A node's snapshot may have a certificate and a kept log in front of the ledger's bytes.
+        let of_ledger =
+            server::audit::kept_log::Contents::split(snapshot).map_or(snapshot, |(_, ledger)| ledger);
+        Ledger::restore(of_ledger)
+            .map(Product)
+            .map_err(|error| error.to_string())
     }
 
     /// Loads every archived epoch, so that the checkers see all of the state.
@@ -42,6 +45,7 @@ impl Subject for Product {
             .archived_epochs()
             .map(|(epoch, files)| (epoch, files.to_vec()))
             .collect();
+
         for (epoch, files) in archived {
             let mut contents = Vec::new();
             for archive_file in &files {
@@ -55,9 +59,11 @@ impl Subject for Product {
                 }
                 contents.push(content);
             }
+
             let archived = server::archive::decode(epoch, ledger.bounds(), &contents);
             ledger.load(&archived.map_err(|error| format!("epoch {epoch}: {error}"))?);
         }
+
         ledger.forget_archive_files();
         Ok(Product(ledger))
     }
@@ -88,10 +94,12 @@ impl Subject for Product {
             signer: PublicKey(*signer),
             nonce: *nonce,
         };
-        let (own, others) = (self.0.remembered(&id), other.0.remembered(&id));
+        let own = self.0.remembered(&id);
+        let others = other.0.remembered(&id);
         if own.is_some() && own == others {
             return Ok(());
         }
+
         Err(match (own, others) {
             (Some((_, own)), Some((_, other))) if own != other => {
                 format!("`{}`, but replay's is `{}`", answer_of(own), answer_of(other))
@@ -103,7 +111,8 @@ impl Subject for Product {
     }
 
     fn difference(&self, other: &Self) -> Option<String> {
-        let (own, other) = (&self.0, &other.0);
+        let own = &self.0;
+        let other = &other.0;
         if (own.applied(), own.now(), own.state()) != (other.applied(), other.now(), other.state()) {
             return Some(format!(
                 "its state is {} at entry {} and time {}, but replay's is {} at entry {} and time {}",
@@ -115,6 +124,7 @@ impl Subject for Product {
                 other.now().get()
             ));
         }
+
         if !own.assets().eq(other.assets()) {
             return Some("the assets differ".to_owned());
         }
@@ -128,44 +138,15 @@ impl Subject for Product {
             return Some("the roles, pending actions or signatures of contracts differ".to_owned());
         }
         if own.members() != other.members() {
-            let [own, other] = [own, other].map(|ledger| {
-                let members = ledger.members();
-                json!({"voters": members.voters, "joined": Vec::from_iter(members.joined.keys()), "removed": members.removed})
-            });
-            return Some(match own == other {
-                true => "the details of the members differ".to_owned(),
-                false => format!("its members and replay's differ: {}", difference(&own, &other)),
-            });
+            return Some(describe_members_difference(own, other));
         }
         if (own.certified(), own.genesis()) != (other.certified(), other.genesis()) {
             return Some("the newest certified block or the genesis differs".to_owned());
         }
-        for asset in other.assets() {
-            for contract in other.merit_order(&asset.id) {
-                if own.contract(&contract.terms.id) != Some(contract) {
-                    return Some(format!("contract {} differs", contract.terms.id));
-                }
-                let booked = |ledger: &Ledger, epoch| ledger.contract_booked(&contract.terms.id, epoch);
-                if let Some(epoch) = other
-                    .epochs()
-                    .find(|epoch| booked(own, *epoch) != booked(other, *epoch))
-                {
-                    return Some(format!(
-                        "the energy booked by contract {} in epoch {epoch} differs",
-                        contract.terms.id
-                    ));
-                }
-            }
-            if own.downstream(&asset.id) != other.downstream(&asset.id) {
-                return Some(format!("the downstream assets of {} differ", asset.id));
-            }
-            for epoch in other.epochs() {
-                if own.journal(&asset.id, epoch) != other.journal(&asset.id, epoch) {
-                    return Some(format!("the journal of {} in epoch {epoch} differs", asset.id));
-                }
-            }
-        }
-        None
+
+        other
+            .assets()
+            .find_map(|asset| asset_difference(own, other, &asset.id))
     }
 
     fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
@@ -190,12 +171,12 @@ impl Subject for Product {
                 .filter(|(_, summary)| summary.block == index);
             records.extend(newest.filter_map(|(epoch, _)| self.0.clearing(id, *epoch)));
         }
+
         records.sort_by_key(|record| record.leaf);
-        Vec::from_iter(
-            records
-                .iter()
-                .map(|record| to_oracle_clearing(&record.cleared, record.index)),
-        )
+        records
+            .iter()
+            .map(|record| to_oracle_clearing(&record.cleared, record.index))
+            .collect()
     }
 
     fn imbalances(&self, epoch: u64) -> BTreeMap<String, Filled> {
@@ -203,20 +184,27 @@ impl Subject for Product {
     }
 
     fn clear_as_study(clearing: &Clearing) -> Vec<Filled> {
-        let (terms, k) = (&clearing.terms, clearing.terms.k as u32);
+        let terms = &clearing.terms;
+        let k = terms.k as u32;
         let pricing = match (terms.kind.as_str(), terms.price_rule.as_str()) {
             ("pay-as-bid", _) => Pricing::PayAsBid,
             (_, "last-pair") => Pricing::LastPair { k },
             _ => Pricing::Uniform { k },
         };
+
         let book = clearing.positions.iter().zip(0..).flat_map(|(position, member)| {
             position.placed.orders.iter().map(move |order| auction::Order {
                 member,
-                side: [auction::Side::Offer, auction::Side::Bid][usize::from(order.is_bid)],
+                side: if order.is_bid {
+                    auction::Side::Bid
+                } else {
+                    auction::Side::Offer
+                },
                 energy: order.energy as i64,
                 price: order.price as i64,
             })
         });
+
         let mut auction = Auction::default();
         let Ok(cleared) = auction.clear(&Vec::from_iter(book), pricing, clearing.epoch) else {
             return Vec::new();
@@ -232,6 +220,50 @@ impl Subject for Product {
             .map(|verdict| verdict.digest.0)
             .map_err(|error| error.to_string())
     }
+}
+
+/// Describes how the cluster's members differ between a node's ledger and the replay's.
+fn describe_members_difference(own: &Ledger, other: &Ledger) -> String {
+    let summary = |ledger: &Ledger| {
+        let members = ledger.members();
+        json!({"voters": members.voters, "joined": Vec::from_iter(members.joined.keys()), "removed": members.removed})
+    };
+
+    let own = summary(own);
+    let other = summary(other);
+    if own == other {
+        return "the details of the members differ".to_owned();
+    }
+    format!("its members and replay's differ: {}", difference(&own, &other))
+}
+
+/// Describes the first difference between two ledgers in an asset's contracts, downstream assets or journals.
+fn asset_difference(own: &Ledger, other: &Ledger, asset: &ledger::AssetId) -> Option<String> {
+    for contract in other.merit_order(asset) {
+        let id = &contract.terms.id;
+        if own.contract(id) != Some(contract) {
+            return Some(format!("contract {id} differs"));
+        }
+
+        for epoch in other.epochs() {
+            if own.contract_booked(id, epoch) != other.contract_booked(id, epoch) {
+                return Some(format!(
+                    "the energy booked by contract {id} in epoch {epoch} differs"
+                ));
+            }
+        }
+    }
+
+    if own.downstream(asset) != other.downstream(asset) {
+        return Some(format!("the downstream assets of {asset} differ"));
+    }
+
+    for epoch in other.epochs() {
+        if own.journal(asset, epoch) != other.journal(asset, epoch) {
+            return Some(format!("the journal of {asset} in epoch {epoch} differs"));
+        }
+    }
+    None
 }
 
 /// Converts a Parquet field to JSON, with bytes in hexadecimal.
@@ -271,10 +303,10 @@ fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
         certified: applied.certified.clone(),
         ..Applied::default()
     };
-    let mut book = |s: &Statement| {
-        converted
-            .booked
-            .push((s.id.position.into(), to_oracle_statement(s)))
+
+    let mut book = |statement: &Statement| {
+        let position = statement.id.position.into();
+        converted.booked.push((position, to_oracle_statement(statement)));
     };
     for event in &applied.events {
         match event {
@@ -298,6 +330,7 @@ fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
     converted
 }
 
+/// A refusal in the words of the oracle.
 fn code(refusal: &Refusal) -> String {
     match refusal {
         Refusal::DownstreamOpen { assets, .. } => {
@@ -314,6 +347,7 @@ fn code(refusal: &Refusal) -> String {
     }
 }
 
+/// An outcome in the words of the oracle. The two are compared as text.
 fn answer_of(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Refused { refusal } => format!("refused: {}", code(refusal)),
@@ -384,13 +418,17 @@ pub(crate) fn imbalances(ledger: &Ledger, epoch: ledger::Epoch) -> BTreeMap<Stri
 }
 
 fn filled((energy, payment): (i64, i64)) -> Filled {
-    let (energy, payment) = (energy.into(), payment.into());
-    Filled { energy, payment }
+    Filled {
+        energy: energy.into(),
+        payment: payment.into(),
+    }
 }
 
 /// A clearing in the oracle's type.
 pub(crate) fn to_oracle_clearing(cleared: &Cleared, block: u64) -> Clearing {
-    let (clearing, terms) = (&cleared.clearing, cleared.clearing.terms);
+    let clearing = &cleared.clearing;
+    let terms = clearing.terms;
+
     let order = |order: &ledger::market::Order| Order {
         is_bid: order.side == Side::Bid,
         energy: order.energy.into(),
@@ -408,6 +446,7 @@ pub(crate) fn to_oracle_clearing(cleared: &Cleared, block: u64) -> Clearing {
         bought: (position.fill.bought - position.fill.sold).into(),
         payment: position.fill.payment.into(),
     });
+
     Clearing {
         market: clearing.market.to_string(),
         epoch: clearing.epoch.get(),

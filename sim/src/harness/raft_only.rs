@@ -32,24 +32,48 @@ use crate::support::trace;
 const PORT: u16 = 4000;
 /// Virtual time after the last fault within which the group must have a leader, converge and accept writes.
 const RECOVERY_DEADLINE_MS: u64 = 15_000;
+/// How many entries a node may be behind and still count as recovered. The leader keeps proposing meanwhile.
+const MAX_LAG: u64 = 200;
 
 /// Everything that the nodes have applied and acknowledged.
 #[derive(Default)]
 struct Oracle {
     violations: Vec<Violation>,
-    /// The term, leader and payload id (if any) of the entry at each index.
-    log: BTreeMap<u64, (u64, u64, Option<u64>)>,
+    /// The entry at each index, as the first node applied it.
+    log: BTreeMap<u64, Entry>,
     /// Acknowledged payloads, by index.
     acked: BTreeMap<u64, u64>,
     applied_logs: BTreeMap<u64, AppliedLog>,
     status: BTreeMap<u64, Status>,
+    /// The id of the next payload.
     next_id: u64,
     reads: u64,
     /// How many entries were applied, on all nodes together.
     applied: u64,
     /// How many of those another node had applied before.
     compared: u64,
+    /// How many snapshots were restored.
     restored: u64,
+}
+
+/// What all nodes must agree on at a log index.
+#[derive(Clone, Copy, PartialEq)]
+struct Entry {
+    term: u64,
+    leader: u64,
+    /// The id of its payload, unless it is one of Raft's own entries.
+    id: Option<u64>,
+}
+
+impl Entry {
+    fn describe(self) -> String {
+        format!(
+            "payload {} (term {}, leader n{})",
+            or_none(self.id),
+            self.term,
+            self.leader
+        )
+    }
 }
 
 /// What one node has applied: the next index, and the payload ids by index.
@@ -68,49 +92,67 @@ impl Oracle {
         self.violations.push(Violation { at_ms, checker, what });
     }
 
+    /// Checks that an entry which a node applies is intact, is that node's next one, and is the same as on the other nodes.
     fn check_applied(&mut self, node: u64, entry: &Committed) {
-        let Committed {
-            index,
-            term,
-            leader,
-            payload,
-        } = entry;
-        let id = match payload {
-            Payload::App(bytes) => match read_payload(bytes) {
-                Some(id) => Some(id),
-                None => {
-                    return self.record_violation(
-                        "integrity",
-                        format!("n{node} applied a corrupt payload at index {index}"),
-                    );
-                }
-            },
+        let index = entry.index;
+        let id = match &entry.payload {
+            Payload::App(bytes) => {
+                let Some(id) = read_payload(bytes) else {
+                    let what = format!("n{node} applied a corrupt payload at index {index}");
+                    return self.record_violation("integrity", what);
+                };
+                Some(id)
+            }
             Payload::Blank | Payload::Membership(_) => None,
         };
+
         let applied = self.applied_logs.entry(node).or_default();
-        if *index != applied.next {
-            let next = applied.next;
+        let next = applied.next;
+        applied.next = index + 1;
+        if let Some(id) = id {
+            applied.ids.insert(index, id);
+        }
+        if index != next {
             self.record_violation("dense", format!("n{node} applied index {index}; expected {next}"));
         }
-        let applied = self.applied_logs.entry(node).or_default();
-        applied.next = index + 1;
-        applied.ids.extend(id.map(|id| (*index, id)));
-        let actual = (*term, *leader, id);
+
         self.applied += 1;
-        self.compared += u64::from(self.log.contains_key(index) && self.applied_logs.len() > 1);
-        let known = *self.log.entry(*index).or_insert(actual);
-        if known != actual {
-            let describe =
-                |(term, leader, id)| format!("payload {} (term {term}, leader n{leader})", or_none(id));
-            self.record_violation(
-                "agreement",
-                format!(
-                    "at index {index} n{node} applied {}, but another node {}",
-                    describe(actual),
-                    describe(known)
-                ),
-            );
+        if self.log.contains_key(&index) && self.applied_logs.len() > 1 {
+            self.compared += 1;
         }
+
+        let actual = Entry {
+            term: entry.term,
+            leader: entry.leader,
+            id,
+        };
+        let known = *self.log.entry(index).or_insert(actual);
+        if known != actual {
+            let what = format!(
+                "at index {index} n{node} applied {}, but another node {}",
+                actual.describe(),
+                known.describe()
+            );
+            self.record_violation("agreement", what);
+        }
+    }
+
+    /// Checks that a snapshot which a node restores at `index` ends there, and has the payloads that the nodes applied.
+    fn check_restored(&mut self, node: u64, index: u64, restored: AppliedLog) {
+        self.restored += 1;
+        let next = restored.next;
+        if next != index + 1 {
+            let what = format!("n{node} restored index {index} from a snapshot whose next index is {next}");
+            self.record_violation("snapshot", what);
+        }
+
+        let is_wrong = |index: &u64, id: u64| self.log.get(index).is_none_or(|known| known.id != Some(id));
+        if let Some((index, id)) = restored.ids.iter().find(|(index, id)| is_wrong(index, **id)) {
+            let what = format!("the snapshot of n{node} has the wrong payload {id} at index {index}");
+            self.record_violation("agreement", what);
+        }
+
+        self.applied_logs.insert(node, restored);
     }
 }
 
@@ -122,6 +164,7 @@ fn payload(id: u64, len: usize) -> Bytes {
     bytes.freeze()
 }
 
+/// The id of a payload, if it is intact.
 fn read_payload(bytes: &Bytes) -> Option<u64> {
     let id = u64::from_be_bytes(bytes.get(..8)?.try_into().ok()?);
     (payload(id, bytes.len() - 8) == bytes).then_some(id)
@@ -162,39 +205,25 @@ impl StateMachine for Recorder {
     }
 
     fn restore(&mut self, mut snapshot: Bytes, index: u64) -> Result<(), RestoreError> {
-        let mut oracle = self.oracle.lock();
-        let mut applied = AppliedLog::default();
+        // A snapshot is the next index, followed by pairs of an index and an id.
         if snapshot.len() % 16 != 8 {
             return Err(RestoreError(format!(
                 "invalid snapshot length: {} bytes",
                 snapshot.len()
             )));
         }
-        oracle.restored += 1;
-        applied.next = snapshot.get_u64();
+
+        let mut applied = AppliedLog {
+            next: snapshot.get_u64(),
+            ids: BTreeMap::new(),
+        };
         while snapshot.has_remaining() {
-            let index = snapshot.get_u64();
-            applied.ids.insert(index, snapshot.get_u64());
+            let entry_index = snapshot.get_u64();
+            let id = snapshot.get_u64();
+            applied.ids.insert(entry_index, id);
         }
-        if applied.next != index + 1 {
-            let (node, next) = (self.node, applied.next);
-            oracle.record_violation(
-                "snapshot",
-                format!("n{node} restored index {index} from a snapshot whose next index is {next}"),
-            );
-        }
-        let mismatch = applied
-            .ids
-            .iter()
-            .find(|(index, id)| oracle.log.get(*index).is_none_or(|known| known.2 != Some(**id)));
-        if let Some((index, id)) = mismatch {
-            let what = format!(
-                "the snapshot of n{} has the wrong payload {id} at index {index}",
-                self.node
-            );
-            oracle.record_violation("agreement", what);
-        }
-        oracle.applied_logs.insert(self.node, applied);
+
+        self.oracle.lock().check_restored(self.node, index, applied);
         Ok(())
     }
 }
@@ -208,14 +237,9 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
         oracle.applied_logs.insert(id, AppliedLog::default());
         oracle.status.remove(&id);
     }
+
     let mut config = Config::new(id, [7; 32], format!("{}:{PORT}", ip(id)), rng.next());
-    // These settings are the same for every node and every restart.
-    let fixed = &mut Rng::fork(seed, "config");
-    config.log.segment_bytes = *fixed.pick(&[16 << 10, 64 << 10, 1 << 20]);
-    config.log.cache_bytes = *fixed.pick(&[4 << 10, 1 << 20]);
-    config.snapshots.every_entries = *fixed.pick(&[20, 100, 1_000]);
-    config.snapshots.keep_entries = *fixed.pick(&[0, 10, 100]);
-    config.snapshots.chunk_bytes = *fixed.pick(&[1 << 10, 16 << 10, 256 << 10]);
+    draw_settings(seed, &mut config);
     let disk: Arc<dyn Disk> = Arc::new(machine.disk);
     let network: Arc<dyn Network> = Arc::new(machine.network);
     let recorder = Box::new(Recorder {
@@ -225,11 +249,13 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
     let replica = Replica::start(config, disk, network, recorder, Arc::new(NoService))
         .await
         .map_err(|e| e.to_string())?;
+
     let members: BTreeMap<u64, PeerAddr> = (1..=nodes)
         .map(|id| (id, PeerAddr(format!("{}:{PORT}", ip(id)))))
         .collect();
     tokio::spawn(publish_status(replica.clone(), id, Arc::clone(&oracle)));
     replica.initialize(members).await.map_err(|e| e.to_string())?;
+
     let mut fault = replica.fault();
     let working = work(replica.clone(), rng, &oracle);
     tokio::select! {
@@ -238,16 +264,30 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
     }
 }
 
+/// Draws the sizes and limits, which are the same for every node and every restart.
+fn draw_settings(seed: u64, config: &mut Config) {
+    let rng = &mut Rng::fork(seed, "config");
+    config.log.segment_bytes = *rng.pick(&[16 << 10, 64 << 10, 1 << 20]);
+    config.log.cache_bytes = *rng.pick(&[4 << 10, 1 << 20]);
+    config.snapshots.every_entries = *rng.pick(&[20, 100, 1_000]);
+    config.snapshots.keep_entries = *rng.pick(&[0, 10, 100]);
+    config.snapshots.chunk_bytes = *rng.pick(&[1 << 10, 16 << 10, 256 << 10]);
+}
+
+/// Passes each change of a node's status to the oracle and the timeline.
 async fn publish_status(replica: Replica, id: u64, oracle: Shared) {
     let mut status = replica.watch_status();
     let mut recorded = None;
     loop {
         let now = status.borrow_and_update().clone();
-        let (role, term) = (timeline::Role::of(id, now.leader), now.term);
-        if recorded.replace((role, term)) != Some((role, term)) {
+        let role = timeline::Role::of(id, now.leader);
+        let term = now.term;
+        if recorded != Some((role, term)) {
+            recorded = Some((role, term));
             timeline::note(timeline::EventKind::Role { role, term });
         }
         oracle.lock().status.insert(id, now);
+
         if status.changed().await.is_err() {
             return;
         }
@@ -262,6 +302,7 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
         if status.role != Role::Leader {
             continue;
         }
+
         match rng.below(100) {
             0 => {
                 let _ = replica.transfer_leader(None).await;
@@ -269,51 +310,54 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
             1 => {
                 let _ = replica.trigger_snapshot(Duration::from_secs(1)).await;
             }
-            2..10 => {
-                let acked = oracle.lock().acked.last_key_value().map(|(index, _)| *index);
-                if let Ok(index) = replica.read_barrier().await {
-                    let mut oracle = oracle.lock();
-                    oracle.reads += 1;
-                    if acked.is_some_and(|acked| acked > index) {
-                        oracle.record_violation(
-                            "linearizable",
-                            format!(
-                                "n{} read at index {index} after index {} was acknowledged",
-                                status.id,
-                                or_none(acked)
-                            ),
-                        );
-                    }
-                }
-            }
-            _ => {
-                let replica = replica.clone();
-                let oracle = Arc::clone(oracle);
-                let count = rng.within(1..=5);
-                let longest = *rng.pick(&[10, 500, 5_000]);
-                let first = {
-                    let mut oracle = oracle.lock();
-                    oracle.next_id += count;
-                    oracle.next_id - count
-                };
-                let ids: Vec<u64> = (first..first + count).collect();
-                let payloads = ids.iter().map(|id| payload(*id, rng.index(longest))).collect();
-                tokio::spawn(async move {
-                    if let Ok(indexes) = replica.propose(payloads).await {
-                        trace::record(format_args!("acknowledged {indexes:?}"));
-                        let mut oracle = oracle.lock();
-                        if indexes.len() != ids.len() {
-                            oracle.record_violation(
-                                "integrity",
-                                format!("{} payloads got {} indexes", ids.len(), indexes.len()),
-                            );
-                        }
-                        oracle.acked.extend(indexes.into_iter().zip(ids));
-                    }
-                });
-            }
+            2..10 => read(&replica, status.id, oracle).await,
+            _ => propose(replica.clone(), rng, Arc::clone(oracle)),
         }
     }
+}
+
+/// Checks that a read barrier is not behind any write that was acknowledged before it began.
+async fn read(replica: &Replica, node: u64, oracle: &Shared) {
+    // Look this up first, because a write that is acknowledged during the read may be ordered after it.
+    let acked = oracle.lock().acked.last_key_value().map(|(index, _)| *index);
+    let Ok(index) = replica.read_barrier().await else {
+        return;
+    };
+
+    let mut oracle = oracle.lock();
+    oracle.reads += 1;
+    if let Some(acked) = acked
+        && acked > index
+    {
+        let what = format!("n{node} read at index {index} after index {acked} was acknowledged");
+        oracle.record_violation("linearizable", what);
+    }
+}
+
+/// Proposes a few new payloads in the background, and tells the oracle if they are acknowledged.
+fn propose(replica: Replica, rng: &mut Rng, oracle: Shared) {
+    let count = rng.within(1..=5);
+    let longest = *rng.pick(&[10, 500, 5_000]);
+
+    let first = oracle.lock().next_id;
+    oracle.lock().next_id += count;
+    let ids: Vec<u64> = (first..first + count).collect();
+    let mut payloads = Vec::new();
+    for id in &ids {
+        payloads.push(payload(*id, rng.index(longest)));
+    }
+
+    tokio::spawn(async move {
+        if let Ok(indexes) = replica.propose(payloads).await {
+            trace::record(format_args!("acknowledged {indexes:?}"));
+            let mut oracle = oracle.lock();
+            if indexes.len() != ids.len() {
+                let what = format!("{} payloads got {} indexes", ids.len(), indexes.len());
+                oracle.record_violation("integrity", what);
+            }
+            oracle.acked.extend(indexes.into_iter().zip(ids));
+        }
+    });
 }
 
 /// The leader according to the node with the newest term.
@@ -348,9 +392,11 @@ fn recovery_problem(
             )
         ));
     }
+
     if oracle.acked.len() <= acked_when_quiet {
         return Some("nothing was acknowledged since the faults ended".into());
     }
+
     let acked = oracle.acked.last_key_value().map_or(0, |(index, _)| *index);
     let healthy = oracle
         .applied_logs
@@ -359,9 +405,10 @@ fn recovery_problem(
     let (node, slowest) = healthy
         .map(|(node, applied)| (node, applied.next))
         .min_by_key(|(_, next)| *next)?;
-    (slowest + 200 < acked).then(|| format!("n{node} lags at index {slowest}; {acked} is acknowledged"))
+    (slowest + MAX_LAG < acked).then(|| format!("n{node} lags at index {slowest}; {acked} is acknowledged"))
 }
 
+/// Checks that every acknowledged payload is at its index on each node that has come that far, and that some node has.
 fn check_durability(oracle: &mut Oracle) {
     let mut lost = Vec::new();
     let reached = oracle
@@ -375,6 +422,7 @@ fn check_durability(oracle: &mut Oracle) {
             "no node has index {index}, where payload {id} was acknowledged"
         ));
     }
+
     for (node, applied) in &oracle.applied_logs {
         for (index, id) in oracle.acked.range(..applied.next) {
             if applied.ids.get(index) != Some(id) {
@@ -385,6 +433,7 @@ fn check_durability(oracle: &mut Oracle) {
             }
         }
     }
+
     for what in lost.into_iter().take(5) {
         oracle.record_violation("durability", what);
     }
@@ -393,7 +442,9 @@ fn check_durability(oracle: &mut Oracle) {
 /// What the oracle has examined.
 fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evidence {
     let mut evidence = Evidence::default();
-    let (acked, nodes) = (oracle.acked.len() as u64, oracle.applied_logs.len() as u64);
+    let acked = oracle.acked.len() as u64;
+    let nodes = oracle.applied_logs.len() as u64;
+
     let found = format!(
         "acknowledged write(s) compared with {}",
         counted(nodes, "node(s)")
@@ -413,6 +464,7 @@ fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evid
         nodes.saturating_sub(excused.len() as u64),
         "node(s) recovered",
     );
+
     for node in excused {
         evidence.leave_out(*node, "a fault damages its disk", &["liveness"]);
     }
@@ -442,12 +494,15 @@ pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
         let oracle = Arc::clone(&oracle);
         Rc::new(move |machine| Box::pin(node(machine, nodes, seed, Arc::clone(&oracle))))
     };
-    let plan = match case.steps.is_empty() {
-        _ if lying_disks => Plan::blackout(nodes, duration_ms / 2, duration_ms),
-        true => case.plan(),
-        false => Plan::draw(seed, nodes, duration_ms),
+    let plan = if lying_disks {
+        Plan::blackout(nodes, duration_ms / 2, duration_ms)
+    } else if case.steps.is_empty() {
+        case.plan()
+    } else {
+        Plan::draw(seed, nodes, duration_ms)
     };
     let excused = plan.damaged();
+
     let oracle_for_leader = Arc::clone(&oracle);
     let mut world = World::new(Setup {
         seed,
@@ -461,34 +516,27 @@ pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
         rough,
     })?;
     if lying_disks {
-        let disks = world.nodes().iter().map(|host| host.disk());
-        disks.for_each(|disk| disk.change(|faults| faults.lies = true));
+        for host in world.nodes() {
+            host.disk().change(|faults| faults.lies = true);
+        }
     }
+
     while world.now_ms() < world.quiet_from_ms() && oracle.lock().violations.is_empty() {
         world.step()?;
     }
-    let acked_when_quiet = oracle.lock().acked.len();
-    let mut why = None;
-    for _ in 0..RECOVERY_DEADLINE_MS {
-        world.step()?;
-        // The check is expensive, and a resolution of 100 ms is enough.
-        if world.now_ms().is_multiple_of(100) {
-            why = recovery_problem(&oracle.lock(), nodes, &excused, acked_when_quiet);
-            if why.is_none() || !oracle.lock().violations.is_empty() {
-                break;
-            }
-        }
-    }
+    let problem = wait_for_recovery(&mut world, &oracle, nodes, &excused)?;
+
     let mut oracle = oracle.lock();
     // After a violation, the replicas were not given the time to recover.
     let is_complete = oracle.violations.is_empty();
-    if let Some(why) = why.filter(|_| is_complete) {
+    if is_complete && let Some(why) = problem {
         oracle.record_violation(
             "liveness",
             format!("{RECOVERY_DEADLINE_MS} ms after the last fault {why}"),
         );
     }
     check_durability(&mut oracle);
+
     world.miss_armed();
     let mut report = Report::new(seed, &world);
     report.add_evidence(evidence(&oracle, &excused, is_complete));
@@ -497,4 +545,27 @@ pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
     report.count("committed", oracle.log.len() as u64);
     report.count("reads", oracle.reads);
     Ok(report)
+}
+
+/// Advances the world until the group has recovered, a check fails or the deadline passes. Returns why it has not recovered, if so.
+fn wait_for_recovery(
+    world: &mut World,
+    oracle: &Shared,
+    nodes: u64,
+    excused: &BTreeSet<u64>,
+) -> std::io::Result<Option<String>> {
+    let acked_when_quiet = oracle.lock().acked.len();
+    let mut problem = None;
+    for _ in 0..RECOVERY_DEADLINE_MS {
+        world.step()?;
+
+        // The check is expensive, and a resolution of 100 ms is enough.
+        if world.now_ms().is_multiple_of(100) {
+            problem = recovery_problem(&oracle.lock(), nodes, excused, acked_when_quiet);
+            if problem.is_none() || !oracle.lock().violations.is_empty() {
+                break;
+            }
+        }
+    }
+    Ok(problem)
 }

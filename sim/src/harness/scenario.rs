@@ -1,4 +1,7 @@
 //! Runs a case on the full product: nodes, clients, the fault plan and all checkers.
+//!
+//! A run has three phases: the planned faults, the clients' final checks, and the checks that need the whole log and history. A violation
+//! ends the first two early, but the third still runs on what happened until then. A case with a forged log has only the first.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -80,17 +83,20 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     if run.dishonest.forges_log {
         return run.with_forged_log();
     }
+
     // Other checkers notice an accepted forgery before it is certified.
     let awaits_forgery = case
         .expect
         .iter()
         .any(|expect| expect.broken() == Some("forgery"));
-    run.step_until_done(if awaits_forgery {
+    let awaited_checkers = if awaits_forgery {
         &["forgery"]
     } else {
         expected_checkers
-    })?;
+    };
+    run.step_until_done(awaited_checkers)?;
     run.check_at_rest();
+
     let mut result = run.begin_report();
     if let Some(own) = &run.trade {
         result.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut result.report);
@@ -126,34 +132,20 @@ struct Run<'a> {
 impl<'a> Run<'a> {
     /// Creates the checkers and starts the nodes and the clients.
     fn set_up(case: &'a RunSpec) -> io::Result<Self> {
-        let (seed, nodes) = (case.seed, case.nodes);
+        let seed = case.seed;
+        let nodes = case.nodes;
         let view: Arc<Mutex<ClusterView>> = Arc::default();
         let history: Arc<Mutex<History>> = Arc::default();
         let services: Arc<Mutex<Services>> = Arc::default();
         let plan = case.plan();
-        let corrupt = &case.corrupt;
-        let (corrupt_ledgers, false_signers): (BTreeSet<u64>, BTreeSet<u64>) =
-            corrupt.keys().partition(|node| corrupt[node].is_of_ledger());
         let roster = Roster::new(nodes, plan.orders().len());
-        let mut observer = Observer::new(
-            plan.damaged(),
-            corrupt_ledgers.clone(),
-            Arc::clone(&view),
-            Arc::clone(&roster),
-        );
-        (observer.grace_ms, observer.timing) = (case.grace_ms(), case.timing);
-        observer.dishonest = corrupt.keys().copied().collect();
-        for node in false_signers {
-            if case.is_forger(node) {
-                observer.forgers.insert(node);
-            } else {
-                observer.watch.distrust_signer(node);
-            }
-        }
+        let mut observer = new_observer(case, &plan, &view, &roster);
         let setup = ClusterSetup::of(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
-        let options = workload_options(case, &plan, &setup, Arc::clone(&roster), corrupt_ledgers);
+        let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
+
         // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
-        let can_spare_a_node = options.unmoved && corrupt.len() == observer.forgers.len() && !case.parties;
+        let can_spare_a_node =
+            options.unmoved && case.corrupt.len() == observer.forgers.len() && !case.parties;
         let final_faults = FinalPhaseFaults::draw(
             seed,
             nodes,
@@ -163,8 +155,6 @@ impl<'a> Run<'a> {
         );
         let time_limit_ms = time_limit_ms(&options, &final_faults, observer.grace_ms) + case.trade_work_ms();
 
-        let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
-        let setup_for_keys = setup.clone();
         let rest = Rest::default();
         let trade = case.trade.as_ref().map(workload::OwnTrade::new);
         let settings = workload::ClusterSettings {
@@ -173,22 +163,26 @@ impl<'a> Run<'a> {
             rules: case.rules,
             extra_patience: Duration::from_millis(2 * case.grace_ms().saturating_sub(WIDE_AREA_GRACE_MS)),
         };
+        let clients = if case.parties {
+            parties::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
+        } else {
+            workload::program_with(
+                options,
+                settings,
+                Arc::clone(&history),
+                Arc::clone(&services),
+                rest.clone(),
+            )
+        };
+
+        let view_for_leader = Arc::clone(&view);
+        let view_for_change = Arc::clone(&view);
+        let setup_for_keys = setup.clone();
         let world = World::new(Setup {
             seed,
             nodes,
             node: setup.program(),
-            clients: Some(match case.parties {
-                true => {
-                    parties::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
-                }
-                false => workload::program_with(
-                    options,
-                    settings,
-                    Arc::clone(&history),
-                    Arc::clone(&services),
-                    rest.clone(),
-                ),
-            }),
+            clients: Some(clients),
             leader: Rc::new(move || view_for_leader.lock().leader()),
             leader_of_change: Rc::new(move || view_for_change.lock().leader_of_change()),
             new_key: Rc::new(move |node| setup_for_keys.renew_key(node)),
@@ -200,9 +194,11 @@ impl<'a> Run<'a> {
         }
         if case.lying_disks {
             observer.watch.distrust_disks();
-            let disks = world.nodes().iter().map(|host| host.disk());
-            disks.for_each(|disk| disk.change(|faults| faults.lies = true));
+            for host in world.nodes() {
+                host.disk().change(|faults| faults.lies = true);
+            }
         }
+
         let cluster = program::Cluster {
             seed,
             genesis: setup.genesis.clone(),
@@ -249,9 +245,11 @@ impl<'a> Run<'a> {
             if let Some(label) = self.final_faults.inject(&mut self.world) {
                 self.observer.watch.count(label, 1);
             }
+
             self.observer.look(&self.world);
             let found = self.dishonest.look(&self.world, &self.view.lock());
             self.view.lock().violations.extend(found);
+
             if self.world.now_ms().is_multiple_of(REST_INTERVAL_MS) {
                 self.rest
                     .release_if(|goal| self.observer.has_reached(goal, &self.world, &self.setup.cluster));
@@ -262,6 +260,7 @@ impl<'a> Run<'a> {
                 self.observer
                     .look_left_alone(&self.world, &self.setup.cluster.log);
             }
+
             if self.violation_ends_run(expected_checkers) {
                 break;
             }
@@ -279,6 +278,7 @@ impl<'a> Run<'a> {
             self.observer.look_at_topology(&self.world);
             violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
         }
+
         let mut result = self.begin_report();
         result.report.violations = violations;
         Ok(result)
@@ -291,6 +291,7 @@ impl<'a> Run<'a> {
         }
         let now_ms = self.world.now_ms();
         let first_ms = *self.first_violation_ms.get_or_insert(now_ms);
+
         let any_expected = |violations: &[Violation]| {
             violations
                 .iter()
@@ -310,11 +311,13 @@ impl<'a> Run<'a> {
 
     /// Creates the report, with the violations found by sampling the nodes.
     fn begin_report(&mut self) -> RunReport {
+        // The report must include the faults that were still waiting for their trigger.
         self.world.miss_armed();
         let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
         result.add_programs(self.programs.finish(self.world.now_ms()));
         result.deliveries = std::mem::take(&mut self.observer.deliveries);
         result.drawn_settings = self.case.drawn_settings(&self.setup.cluster);
+
         let report = &mut result.report;
         report.add_lasting(self.observer.lasting_periods(), &result.deliveries);
         self.dishonest.add_to(report);
@@ -325,9 +328,12 @@ impl<'a> Run<'a> {
         if let lines @ 1.. = self.case.lines_beyond_timing() {
             report.count(BEYOND_TIMING, lines);
         }
-        for service in self.case.mix.services().filter(|_| !self.case.parties) {
-            report.checked(service, 0, "response(s)");
+        if !self.case.parties {
+            for service in self.case.mix.services() {
+                report.checked(service, 0, "response(s)");
+            }
         }
+
         report.violations = std::mem::take(&mut self.view.lock().violations);
         result
     }
@@ -344,6 +350,7 @@ impl<'a> Run<'a> {
         self.observer
             .watch
             .complain(self.world.now_ms(), "encryption", what);
+
         let searched = self.world.net().searched();
         self.observer
             .watch
@@ -362,13 +369,15 @@ impl<'a> Run<'a> {
     /// Stops all processes, runs the checkers that need the whole log and history, fuzzes the ledger, and completes the report.
     fn conclude(self, report: &mut Report) {
         let at_ms = self.world.now_ms();
-        let (failure, done) = (self.world.clients_failed(), self.world.clients_done());
+        let failure = self.world.clients_failed();
+        let done = self.world.clients_done();
+        let is_complete = done && failure.is_none();
         drop(self.world);
+
         let mut history = self.history.lock();
         history.began = timeline::started(&mut 0);
-        // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is recorded as a violation and
-        // the other still runs.
         trace::enter(at_ms, Origin::World);
+
         let mut observer = self.observer;
         if observer.broken_links > 0 {
             report.count("a node named its broken link", observer.broken_links);
@@ -376,15 +385,19 @@ impl<'a> Run<'a> {
         observer
             .watch
             .set_services(std::mem::take(&mut *self.services.lock()));
-        let is_complete = done && failure.is_none();
+
+        // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is recorded as a violation and
+        // the other still runs.
         let conclusion = catch_unwind(AssertUnwindSafe(|| {
             observer.conclude_with_evidence(at_ms, &history, is_complete)
         }));
         let seed = self.case.seed;
-        let fuzz_findings = match self.case.mix.generated_logs {
-            true => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),
-            false => Vec::new(),
+        let fuzz_findings = if self.case.mix.generated_logs {
+            catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default()
+        } else {
+            Vec::new()
         };
+
         if !is_complete || conclusion.is_err() {
             report.end_early(&["liveness"]);
         }
@@ -398,7 +411,10 @@ impl<'a> Run<'a> {
             report.violations.extend(conclusion.violations);
             report.reached = conclusion.reached;
         }
-        let (phase, time_limit_ms) = (&history.phase, self.time_limit_ms);
+
+        // Unfinished clients are no violation if another violation cut the run short.
+        let phase = &history.phase;
+        let time_limit_ms = self.time_limit_ms;
         let liveness = match failure {
             Some(why) => Some(format!("the final check \"{phase}\" failed: {why}")),
             None if !done && self.first_violation_ms.is_none() => Some(format!(
@@ -406,15 +422,53 @@ impl<'a> Run<'a> {
             )),
             None => None,
         };
-        let findings = liveness
-            .map(|what| ("liveness", what))
-            .into_iter()
-            .chain(fuzz_findings);
-        report
-            .violations
-            .extend(findings.map(|(checker, what)| Violation { at_ms, checker, what }));
+        if let Some(what) = liveness {
+            report.violations.push(Violation {
+                at_ms,
+                checker: "liveness",
+                what,
+            });
+        }
+        for (checker, what) in fuzz_findings {
+            report.violations.push(Violation { at_ms, checker, what });
+        }
+
         count_history(report, &history);
     }
+}
+
+/// The nodes whose ledgers compute wrongly.
+fn corrupt_ledgers(case: &RunSpec) -> BTreeSet<u64> {
+    let corrupt = case.corrupt.iter().filter(|(_, how)| how.is_of_ledger());
+    corrupt.map(|(node, _)| *node).collect()
+}
+
+/// Creates the observer, and tells it which nodes are damaged or dishonest.
+fn new_observer(
+    case: &RunSpec,
+    plan: &Plan,
+    view: &Arc<Mutex<ClusterView>>,
+    roster: &roster::Shared,
+) -> Observer {
+    let mut observer = Observer::new(
+        plan.damaged(),
+        corrupt_ledgers(case),
+        Arc::clone(view),
+        Arc::clone(roster),
+    );
+    observer.grace_ms = case.grace_ms();
+    observer.timing = case.timing;
+    observer.dishonest = case.corrupt.keys().copied().collect();
+
+    // Of the dishonest nodes with a correct ledger, only those that forge snapshots are still trusted to sign.
+    for (&node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
+        if case.is_forger(node) {
+            observer.forgers.insert(node);
+        } else {
+            observer.watch.distrust_signer(node);
+        }
+    }
+    observer
 }
 
 /// Configures the clients, and selects the final checks that the fault plan allows.
@@ -423,7 +477,6 @@ fn workload_options(
     plan: &Plan,
     setup: &ClusterSetup,
     roster: roster::Shared,
-    corrupt_ledgers: BTreeSet<u64>,
 ) -> workload::Options {
     let keeps_clocks = |(_, fault): &(u64, Fault)| !matches!(fault.effect(), Fault::Clock(..));
     let idle =
@@ -431,6 +484,8 @@ fn workload_options(
     let keeps_voters =
         |(_, order): &(u64, Fault)| matches!(order.effect(), Fault::Snapshot(_) | Fault::Transfer(_));
     let survives_power_loss = plan.at_risk().is_empty() && case.nodes >= 3;
+    let corrupt_ledgers = corrupt_ledgers(case);
+
     workload::Options {
         seed: case.seed,
         cluster: setup.id(),

@@ -68,13 +68,17 @@ impl Certificates {
 
     /// Returns the violations, each with its checker.
     pub(super) fn check(&self, report: &mut Report) -> Vec<(&'static str, String)> {
-        let (mut contradicted, mut abandoned) = (BTreeSet::new(), BTreeSet::new());
+        let mut contradicted = BTreeSet::new();
+        let mut abandoned = BTreeSet::new();
         for conflict in self.verifier.conflicts() {
             match conflict {
                 Conflict::Contradiction { proofs, .. } => contradicted.extend(proofs),
-                Conflict::Abandoned { proof, .. } => drop(abandoned.insert(proof)),
+                Conflict::Abandoned { proof, .. } => {
+                    abandoned.insert(proof);
+                }
             }
         }
+
         report.count("certificates", self.seen.len() as u64);
         report.checked(CHECKER, self.seen.len() as u64, "certificate(s) compared");
         report.count("a contradiction was reported", contradicted.len() as u64);
@@ -82,37 +86,44 @@ impl Certificates {
 
         let mut violations = Vec::new();
         for (seal, number) in &self.seen {
-            let same_epoch =
-                |other: &&Certified| (&other.lineage, other.epoch) == (&seal.lineage, seal.epoch);
-            let has_conflict = self
-                .seen
-                .keys()
-                .filter(same_epoch)
-                .any(|other| other.digest != seal.digest);
             let is_reported = contradicted.contains(number);
-            let is_abandoned = self.seen.keys().any(|other| seal.is_abandoned_by(&other.lineage));
-            // A later generation's proofs name the last block of the branch that it continues.
-            let follows_rollback = self
-                .rolled_back
-                .iter()
-                .any(|earlier| seal.lineage.0.starts_with(&earlier.0));
-            let what = if has_conflict && !self.rolled_back.contains(&seal.lineage)
-                || is_reported && !follows_rollback
-            {
-                "is contradicted, although no majority was rolled back"
-            } else if has_conflict && !is_reported {
-                "is contradicted, and the verifier doesn't report it"
-            } else if is_abandoned != abandoned.contains(number) {
-                "is misclassified by the verifier as abandoned or not abandoned"
-            } else {
-                continue;
-            };
-            let (epoch, generation) = (seal.epoch, seal.lineage.number());
-            violations.push((
-                CHECKER,
-                format!("the certificate for epoch {epoch} of generation {generation} {what}"),
-            ));
+            let problem = self.contradiction_problem(seal, is_reported).or_else(|| {
+                let is_abandoned = self.seen.keys().any(|other| seal.is_abandoned_by(&other.lineage));
+                let is_misclassified = is_abandoned != abandoned.contains(number);
+                is_misclassified.then_some("is misclassified by the verifier as abandoned or not abandoned")
+            });
+
+            if let Some(problem) = problem {
+                let epoch = seal.epoch;
+                let generation = seal.lineage.number();
+                let what = format!("the certificate for epoch {epoch} of generation {generation} {problem}");
+                violations.push((CHECKER, what));
+            }
         }
         violations
+    }
+
+    /// Checks that a seal is contradicted only after a rollback, and that the verifier then reports it. `is_reported` is the
+    /// verifier's finding.
+    fn contradiction_problem(&self, seal: &Certified, is_reported: bool) -> Option<&'static str> {
+        let contradicts = |other: &Certified| {
+            other.lineage == seal.lineage && other.epoch == seal.epoch && other.digest != seal.digest
+        };
+        let has_conflict = self.seen.keys().any(contradicts);
+        let is_rolled_back = self.rolled_back.contains(&seal.lineage);
+
+        // A later generation's proofs name the last block of the branch that it continues.
+        let follows_rollback = self
+            .rolled_back
+            .iter()
+            .any(|earlier| seal.lineage.0.starts_with(&earlier.0));
+
+        if (has_conflict && !is_rolled_back) || (is_reported && !follows_rollback) {
+            Some("is contradicted, although no majority was rolled back")
+        } else if has_conflict && !is_reported {
+            Some("is contradicted, and the verifier doesn't report it")
+        } else {
+            None
+        }
     }
 }

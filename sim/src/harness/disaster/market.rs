@@ -41,6 +41,7 @@ impl Market {
             self.settlements += sealed.imbalances.len() as u64;
             self.violations.extend(check_settlement(&sealed, &own));
         }
+
         for clearing in own {
             if !self.clearings.contains(&clearing) {
                 self.clearings.push(clearing);
@@ -52,13 +53,16 @@ impl Market {
     pub(super) fn check(&mut self, is_rolled_back: bool, report: &mut Report) -> Vec<(&'static str, String)> {
         let traded = self.clearings.iter().filter(|clearing| clearing.volume > 0);
         report.count(TRADED, traded.count() as u64);
+
         self.clearings.sort_by_key(|clearing| clearing.block);
         let share_history = |a: u64, b: u64| !is_rolled_back && a / GENERATION == b / GENERATION;
         let mut violations = std::mem::take(&mut self.violations);
         if self.settlements > 0 {
             report.checked(CHECKER, self.settlements, "settlement(s) of fills");
         }
+
         for clearings in self.clearings.chunk_by(|a, b| share_history(a.block, b.block)) {
+            // A request that was answered in another history may or may not be part of this one.
             let mut requests = self.services.lock().orders.clone();
             for request in &mut requests {
                 if request
@@ -68,6 +72,7 @@ impl Market {
                     request.outcome = Outcome::Unknown;
                 }
             }
+
             report.checked(CHECKER, clearings.len() as u64, "clearing(s)");
             violations.extend(check_clearings::<Product>(clearings, &requests));
         }
@@ -82,6 +87,7 @@ fn sealed_epoch(ledger: &Ledger, epoch: Epoch) -> Option<SealedEpoch> {
         .assets()
         .filter_map(|asset| ledger.seal_record(&asset.id, epoch, None));
     let block = seals.map(|seal| seal.index).max()?;
+
     let contracts = ledger
         .contracts(None, None, None)
         .map(|contract| &contract.terms)
@@ -96,6 +102,7 @@ fn sealed_epoch(ledger: &Ledger, epoch: Epoch) -> Option<SealedEpoch> {
     let links = ledger
         .assets()
         .filter_map(|asset| Some((asset.id.to_string(), asset.rule.to.as_ref()?.to_string())));
+
     (block >= record.index && !ledger.has_unsealed(epoch)).then(|| SealedEpoch {
         epoch: epoch.get(),
         block,

@@ -58,14 +58,18 @@ const DEADLINE: Duration = Duration::from_secs(1);
 /// Runs the disasters that a seed draws. Partitions and crashes end after `duration_ms`.
 pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report> {
     let mut rng = Rng::fork(seed, "disasters");
-    let nodes = nodes.unwrap_or(*rng.pick(&[3, 3, 4, 5]));
+    // The size is drawn even if it is given, so that the next draw stays the same.
+    let drawn_nodes = *rng.pick(&[3, 3, 4, 5]);
+    let nodes = nodes.unwrap_or(drawn_nodes);
     if nodes < 3 {
         return Err(io::Error::other("disasters need at least 3 nodes"));
     }
+
     let rough = rng.chance(PerMillion::percent(70));
     let mut plan = Plan::draw(seed, nodes, duration_ms);
     plan.steps
         .retain(|(_, fault)| rough && is_partition_or_crash(fault));
+
     let (_, rules) = Mix::of_seed(seed).split_rules();
     let case = RunSpec {
         seed,
@@ -77,7 +81,10 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     .with_forger();
     let setup = ClusterSetup::of(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
     let site = Rc::new(RefCell::new(Site::new(seed, nodes, setup)));
-    let (for_nodes, for_clients, for_leader) = (Rc::clone(&site), Rc::clone(&site), Rc::clone(&site));
+
+    let for_nodes = Rc::clone(&site);
+    let for_clients = Rc::clone(&site);
+    let for_leader = Rc::clone(&site);
     let mut world = World::new(Setup {
         seed,
         nodes,
@@ -96,6 +103,7 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
         .iter()
         .map(|host| (host.id(), host.disk().clone()))
         .collect();
+
     while !world.clients_done() && world.now_ms() < duration_ms + LIMIT_MS {
         for fault in std::mem::take(&mut site.borrow_mut().requested) {
             world.schedule(world.now_ms(), fault);
@@ -110,28 +118,35 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
         "a node of an earlier generation stopped",
         site.borrow().superseded,
     );
-    let failed = match world.clients_done() {
-        true => world.clients_failed(),
-        false => Some("the operator did not finish".to_owned()),
+    let failure = if world.clients_done() {
+        world.clients_failed()
+    } else {
+        Some("the operator did not finish".to_owned())
     };
+
     drop(world);
-    let mut site = site.borrow_mut();
+    conclude(&mut site.borrow_mut(), at_ms, failure, &mut report);
+    Ok(report)
+}
+
+/// Runs the checkers once all processes are stopped, and completes the report. `failure` says why the operator didn't succeed.
+fn conclude(site: &mut Site, at_ms: u64, failure: Option<String>, report: &mut Report) {
     site.gateways.clear();
-    let mut violations = site.certificates.check(&mut report);
-    report.checked("alarm", nodes, "node(s) without an unexpected one");
-    report.checked("liveness", nodes, "node(s) certify again");
+
+    let mut violations = site.certificates.check(report);
+    report.checked("alarm", site.nodes, "node(s) without an unexpected one");
+    report.checked("liveness", site.nodes, "node(s) certify again");
     let is_rolled_back = !site.certificates.rolled_back.is_empty();
-    violations.extend(site.market.check(is_rolled_back, &mut report));
+    violations.extend(site.market.check(is_rolled_back, report));
     violations.append(&mut site.violations);
-    violations.extend(failed.map(|why| ("liveness", why)));
-    let violations = violations
-        .into_iter()
-        .map(|(checker, what)| Violation { at_ms, checker, what });
-    report.violations.extend(violations);
+    violations.extend(failure.map(|why| ("liveness", why)));
+
+    for (checker, what) in violations {
+        report.violations.push(Violation { at_ms, checker, what });
+    }
     for state in &site.reached {
         report.count(state, 1);
     }
-    Ok(report)
 }
 
 fn is_partition_or_crash(fault: &Fault) -> bool {
@@ -158,22 +173,24 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
         http: Http::named(Arc::clone(&network), "operator"),
         rough,
     };
+
     let load = Options {
         seed,
         cluster: site.borrow().setup.id(),
         roster: Roster::new(site.borrow().nodes, 0),
         ..Options::default()
     };
-    let (http, services) = (
-        Http::named(Arc::clone(&network), "trader"),
-        Arc::clone(&site.borrow().market.services),
-    );
+    let http = Http::named(Arc::clone(&network), "trader");
+    let services = Arc::clone(&site.borrow().market.services);
     let mut trader = Trader::new(Arc::new(load), http, machine.time, Arc::default(), services);
+
+    let (_, rules) = Mix::of_seed(seed).split_rules();
+    let has_markets = rules >= Some(4);
     tokio::select! {
         biased;
         done = operator.run() => done,
         never = client(site, Http::new(network), Rng::fork(seed, "client")) => never,
-        () = Box::pin(trader.work()), if Mix::of_seed(seed).split_rules().1 >= Some(4) => Ok(()),
+        () = Box::pin(trader.work()), if has_markets => Ok(()),
     }
 }
 
@@ -186,22 +203,23 @@ async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), St
         let Some(gateway) = site.borrow().gateways.get(&node).cloned() else {
             continue;
         };
+
         let newest = site::newest_epoch(&gateway);
         let epoch = newest.map_or(1, |epoch| epoch.get() + 1);
-        let value = json!({"meterId": site::METER, "epoch": epoch, "consumption": rng.within(1..=1_000_000), "label": "solar"});
-        let (action, (sent_ms, _)) = ("balancing.addSettlement", trace::current());
+        let consumption = rng.within(1..=1_000_000);
+        let value =
+            json!({"meterId": site::METER, "epoch": epoch, "consumption": consumption, "label": "solar"});
+
+        let action = "balancing.addSettlement";
+        let (sent_ms, _) = trace::current();
         let booked = http.call(node, action, None, &value, DEADLINE).await;
         record_attempt("client", node, action, sent_ms, &booked);
+
         if booked.is_ok_and(|answer| answer.status == 200) {
             // The certificates are collected on the nodes.
+            let body = json!({"epoch": epoch});
             let _ = http
-                .call(
-                    node,
-                    "balancing.sealEpoch",
-                    None,
-                    &json!({"epoch": epoch}),
-                    DEADLINE,
-                )
+                .call(node, "balancing.sealEpoch", None, &body, DEADLINE)
                 .await;
         }
     }

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use ledger::log::generation::Lineage;
 use ledger::query::certificate;
-use ledger::{AssetId, Epoch, NodeId};
+use ledger::{AssetId, Epoch, NodeId, Revision};
+use server::backend::NodeStatus;
 use server::base::seams::Seams;
 use server::gateway::{Backend as _, Gateway};
 use server::start::{Home, start_at};
@@ -52,6 +53,7 @@ pub(super) struct Site {
     pub(super) market: Market,
     /// The number of processes that stopped because a peer was in a later generation.
     pub(super) superseded: u64,
+    /// The coverage states that the run has reached.
     pub(super) reached: Vec<&'static str>,
     /// The violations, each with its checker.
     pub(super) violations: Vec<(&'static str, String)>,
@@ -85,6 +87,29 @@ impl Site {
         let statuses = self.gateways.values().map(|gateway| gateway.status());
         statuses.max_by_key(|status| status.term)?.leader
     }
+
+    /// Checks that a node refuses only the forger's snapshots and raises no alarm. Only the run's first violation is recorded.
+    fn check_complaints(&mut self, gateway: &Gateway, status: &NodeStatus) {
+        let node = status.node;
+        // After a rollback, honest nodes have different histories and rightly complain.
+        let is_rolled_back = self.certificates.rolled_back.contains(&gateway.lineage());
+
+        for (sender, notice) in gateway.refused_snapshots() {
+            if self.forger == Some(sender) {
+                if !self.reached.contains(&REFUSED) {
+                    self.reached.push(REFUSED);
+                }
+            } else if !is_rolled_back && self.violations.is_empty() {
+                let what = format!("n{sender} is honest, but n{node} {notice}");
+                self.violations.push(("forgery", what));
+            }
+        }
+
+        if !status.alarms.is_empty() && !is_rolled_back && self.violations.is_empty() {
+            let what = format!("n{node} raised an alarm: {}", status.alarms.join("; "));
+            self.violations.push(("alarm", what));
+        }
+    }
 }
 
 /// A node's process.
@@ -94,6 +119,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
     if site.borrow().kept_down.contains(&id) {
         return std::future::pending().await;
     }
+
     let (home, config) = {
         let site = site.borrow();
         let home = Home {
@@ -101,7 +127,9 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
             directory: Some(Arc::new(site.directories[&id].mount())),
         };
         let mut config = site.setup.config(id);
-        config.falsify.take_if(|_| site.recovered_on == Some(id));
+        if site.recovered_on == Some(id) {
+            config.falsify = None;
+        }
         (home, config)
     };
     let seams = Seams {
@@ -114,6 +142,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         .await
         .map_err(|error| error.to_string())?;
     site.borrow_mut().gateways.insert(id, node.gateway().clone());
+
     tokio::select! {
         biased;
         why = node.stopped() => {
@@ -126,49 +155,69 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
 
 /// Passes every certificate and clearing of a node to the checkers, and reports unexpected alarms.
 async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
-    let (mut collected, mut revisions) = (BTreeSet::new(), BTreeMap::new());
+    let mut collector = Collector {
+        site,
+        gateway,
+        collected: BTreeSet::new(),
+        revisions: BTreeMap::new(),
+    };
     let mut recorded = LastRecorded::default();
     loop {
         tokio::time::sleep(COLLECT_INTERVAL).await;
+
+        // Clearings come first, so that the market's epochs are not searched for certificates.
+        collector.collect_clearings().await;
+        collector.collect_certificates().await;
+
+        let status = gateway.status();
+        recorded.record_changes(status.node, &status, None);
+        site.borrow_mut().check_complaints(gateway, &status);
+    }
+}
+
+/// Passes what one process has to the checkers.
+struct Collector<'a> {
+    site: &'a SharedSite,
+    gateway: &'a Gateway,
+    /// The epochs whose certificate was collected, and those of the market.
+    collected: BTreeSet<Epoch>,
+    /// The revision at which each epoch of the market was last collected.
+    revisions: BTreeMap<Epoch, Revision>,
+}
+
+impl Collector<'_> {
+    /// Collects the epochs of the market that are new or have changed.
+    async fn collect_clearings(&mut self) {
+        let gateway = self.gateway;
         let mut traded: Vec<Epoch> = Vec::new();
         for (_, market) in gateway.ledger().read().markets() {
             traded.extend(market.clearings().keys());
         }
+
         for epoch in traded {
             let revision = gateway.ledger().read().revision(epoch);
-            if revisions.get(&epoch) != Some(&revision) && gateway.readable(epoch).await.is_ok() {
-                site.borrow_mut().market.collect(&gateway.ledger().read(), epoch);
-                revisions.insert(epoch, revision);
-                collected.insert(epoch);
+            if self.revisions.get(&epoch) != Some(&revision) && gateway.readable(epoch).await.is_ok() {
+                self.site
+                    .borrow_mut()
+                    .market
+                    .collect(&gateway.ledger().read(), epoch);
+                self.revisions.insert(epoch, revision);
+                self.collected.insert(epoch);
             }
         }
+    }
+
+    /// Collects the certificates that are new.
+    async fn collect_certificates(&mut self) {
+        let gateway = self.gateway;
         let epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
         for epoch in epochs {
-            if !collected.contains(&epoch)
+            if !self.collected.contains(&epoch)
                 && gateway.readable(epoch).await.is_ok()
-                && certified(site, gateway, epoch).is_some()
+                && certified(self.site, gateway, epoch).is_some()
             {
-                collected.insert(epoch);
+                self.collected.insert(epoch);
             }
-        }
-        let (status, mut site) = (gateway.status(), site.borrow_mut());
-        recorded.record_changes(status.node, &status, None);
-        let expected = site.certificates.rolled_back.contains(&gateway.lineage());
-        for (sender, notice) in gateway.refused_snapshots() {
-            if site.forger == Some(sender) && !site.reached.contains(&REFUSED) {
-                site.reached.push(REFUSED);
-            } else if site.forger != Some(sender) && !expected && site.violations.is_empty() {
-                site.violations.push((
-                    "forgery",
-                    format!("n{sender} is honest, but n{} {notice}", status.node),
-                ));
-            }
-        }
-        if !status.alarms.is_empty() && !expected && site.violations.is_empty() {
-            site.violations.push((
-                "alarm",
-                format!("n{} raised an alarm: {}", status.node, status.alarms.join("; ")),
-            ));
         }
     }
 }
@@ -190,17 +239,17 @@ pub(super) fn certified(site: &SharedSite, gateway: &Gateway, epoch: Epoch) -> O
     if Some(block) > ledger.certified() {
         return None;
     }
+
     let proof = ledger.proof(&meter, epoch, Some(0))?;
     let verdict = certificate::verify(&proof, &ledger.genesis()?.nodes).ok()?;
     let generation = ledger
         .generation_proof(block)
         .filter(|generation| generation.opens(&proof.header));
-    let seal = Certified::new(
-        &proof,
-        generation
-            .map(|generation| generation.lineage)
-            .unwrap_or_default(),
-    );
+    let lineage = generation
+        .map(|generation| generation.lineage)
+        .unwrap_or_default();
+
+    let seal = Certified::new(&proof, lineage);
     site.borrow_mut().certificates.add(seal.clone(), &proof, &verdict);
     Some(seal)
 }

@@ -1,5 +1,6 @@
 //! Compares the nodes' blocks as they appear. A block's digest covers its seals and all earlier blocks.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::evidence::Evidence;
@@ -17,12 +18,30 @@ struct Known {
     is_confirmed: bool,
 }
 
+/// How far a node's blocks have been looked at.
+#[derive(Clone, Copy, PartialEq)]
+struct Position {
+    /// The boot number of its process.
+    boot: u64,
+    /// The index of the newest block of that process.
+    index: u64,
+}
+
+/// The result of comparing a node's new blocks with the known ones.
+#[derive(Default)]
+struct Comparison {
+    /// The number of seals that the node is the first to have, and that are not in the timeline yet.
+    new_seals: u64,
+    /// Describes the first block that differs.
+    violation: Option<String>,
+}
+
 /// The blocks that nodes have had so far.
 #[derive(Default)]
 pub(super) struct Blocks {
     known: BTreeMap<u64, Known>,
-    /// By node: the boot number of its process, and the index of the newest block of that process.
-    newest: BTreeMap<u64, (u64, u64)>,
+    /// The position of each node.
+    positions: BTreeMap<u64, Position>,
     /// The nodes that have had a block in common with another.
     compared: BTreeSet<u64>,
     /// The newest block whose certificate a healthy node has had.
@@ -38,36 +57,65 @@ impl Blocks {
             timeline::note_of(node, EventKind::FirstCertified(index));
         }
 
-        let before = self.newest.insert(node, (boot, head.header.index));
-        let from = match before {
-            Some(before) if before == (boot, head.header.index) => return None,
-            Some((known_boot, index)) if known_boot == boot => index + 1,
+        let position = Position {
+            boot,
+            index: head.header.index,
+        };
+        let from = match self.positions.insert(node, position) {
+            Some(before) if before == position => return None,
+            Some(before) if before.boot == boot => before.index + 1,
+            // A new process has loaded or computed all its blocks anew.
             _ => 0,
         };
-        let (mut new_seals, mut violation) = (0, None);
-        for block in ledger.blocks(from, usize::MAX).filter(|_| is_healthy) {
-            let (index, digest, seals) = (block.header.index, block.digest, block.header.count.into());
-            let known = self.known.entry(index).or_insert_with(|| {
-                new_seals += seals;
-                Known {
-                    node,
-                    digest,
-                    seals,
-                    is_confirmed: false,
+
+        let comparison = if is_healthy {
+            self.compare(node, ledger, from, position.index)
+        } else {
+            Comparison::default()
+        };
+
+        let event = EventKind::NewestBlock {
+            index: position.index,
+            digest: head.digest.to_string(),
+            new_seals: comparison.new_seals,
+        };
+        timeline::note_of(node, event);
+        comparison.violation
+    }
+
+    /// Compares a healthy node's blocks from the index `from` on with those that the first healthy node had. Records new blocks in the
+    /// timeline, except the `newest`.
+    fn compare(&mut self, node: u64, ledger: &Ledger, from: u64, newest: u64) -> Comparison {
+        let mut comparison = Comparison::default();
+        for block in ledger.blocks(from, usize::MAX) {
+            let index = block.header.index;
+            let digest = block.digest;
+            let known = match self.known.entry(index) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => {
+                    let seals = u64::from(block.header.count);
+                    comparison.new_seals += seals;
+                    entry.insert(Known {
+                        node,
+                        digest,
+                        seals,
+                        is_confirmed: false,
+                    })
                 }
-            });
+            };
+
             // Blocks that are applied together may get their certificates at different times.
-            if new_seals > 0 && index < head.header.index {
+            if comparison.new_seals > 0 && index < newest {
                 let event = EventKind::NewestBlock {
                     index,
                     digest: digest.to_string(),
-                    new_seals: std::mem::take(&mut new_seals),
+                    new_seals: std::mem::take(&mut comparison.new_seals),
                 };
                 timeline::note_of(node, event);
             }
 
             if known.digest != digest {
-                violation.get_or_insert_with(|| {
+                comparison.violation.get_or_insert_with(|| {
                     format!(
                         "block {index} has the digest {} on n{node}, but {} on n{}",
                         short(&digest.to_string()),
@@ -80,13 +128,7 @@ impl Blocks {
                 self.compared.extend([node, known.node]);
             }
         }
-        let event = EventKind::NewestBlock {
-            index: head.header.index,
-            digest: head.digest.to_string(),
-            new_seals,
-        };
-        timeline::note_of(node, event);
-        violation
+        comparison
     }
 
     /// Adds the number of seals that at least two nodes computed alike.

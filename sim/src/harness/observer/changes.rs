@@ -13,8 +13,11 @@ const IDLE_INTERVAL_MS: u64 = 100;
 pub(super) struct Changes {
     /// By position in [`World::nodes`]: the number of syncs that its disk has begun.
     syncs: Vec<u64>,
+    /// The number of faults and exits in [`World::story`].
     story_len: usize,
+    /// When the last change was seen.
     changed_ms: u64,
+    /// When the expensive checks last ran.
     checked_ms: u64,
 }
 
@@ -22,15 +25,19 @@ impl Changes {
     /// Looks for faults and syncs in the last step. Returns whether there was a fault, or a node ran a task.
     pub(super) fn look(&mut self, world: &World) -> bool {
         let story_len = world.story().len();
-        let mut has_changed = std::mem::replace(&mut self.story_len, story_len) != story_len;
+        let mut has_changed = story_len != self.story_len;
+        self.story_len = story_len;
+
         let mut has_worked = false;
         self.syncs.resize(world.nodes().len(), 0);
         for (host, known) in world.nodes().iter().zip(&mut self.syncs) {
             if host.has_worked() {
                 has_worked = true;
-                has_changed |= std::mem::replace(known, host.syncs()) != host.syncs();
+                has_changed |= *known != host.syncs();
+                *known = host.syncs();
             }
         }
+
         if has_changed {
             self.note(world.now_ms());
         }
@@ -50,11 +57,14 @@ impl Changes {
     /// Whether the expensive checks are due. If so, the caller must run them. While nothing changes, they wait for a step that
     /// `has_news`; see [`Changes::look`].
     pub(super) fn take_due(&mut self, now_ms: u64, has_news: bool) -> bool {
-        let interval_ms = match self.changed_ms >= self.checked_ms {
-            true => BUSY_INTERVAL_MS,
-            false if has_news => IDLE_INTERVAL_MS,
-            false => return false,
+        let interval_ms = if self.changed_ms >= self.checked_ms {
+            BUSY_INTERVAL_MS
+        } else if has_news {
+            IDLE_INTERVAL_MS
+        } else {
+            return false;
         };
+
         let is_due = now_ms >= self.checked_ms + interval_ms;
         if is_due {
             self.checked_ms = now_ms;

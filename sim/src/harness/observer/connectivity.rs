@@ -44,12 +44,7 @@ impl Connectivity {
         let connected = connected(world);
         let mut isolated: BTreeSet<u64> = world.nodes().iter().map(Host::id).collect();
         for node in &self.awake {
-            let mut reachable = BTreeSet::from([*node]);
-            let mut frontier = vec![*node];
-            while let Some(from) = frontier.pop() {
-                let next = self.awake.iter().filter(|to| connected(from, **to));
-                frontier.extend(next.filter(|to| reachable.insert(**to)));
-            }
+            let reachable = self.reachable_from(*node, &connected);
             let is_majority =
                 |config: &BTreeSet<u64>| 2 * config.intersection(&reachable).count() > config.len();
             if configs.is_empty() || configs.iter().any(is_majority) {
@@ -57,6 +52,20 @@ impl Connectivity {
             }
         }
         isolated
+    }
+
+    /// The running nodes that a node reaches directly or through others, including itself.
+    fn reachable_from(&self, node: u64, connected: impl Fn(u64, u64) -> bool) -> BTreeSet<u64> {
+        let mut reachable = BTreeSet::from([node]);
+        let mut frontier = vec![node];
+        while let Some(from) = frontier.pop() {
+            for &to in &self.awake {
+                if connected(from, to) && reachable.insert(to) {
+                    frontier.push(to);
+                }
+            }
+        }
+        reachable
     }
 }
 
@@ -68,10 +77,13 @@ pub(super) struct Debounce<T> {
 }
 
 impl<T: Clone + Default + PartialEq> Debounce<T> {
+    /// Returns `value` if it has been the same for `grace_ms`, and the default until then.
     pub(super) fn after(&mut self, grace_ms: u64, now_ms: u64, value: T) -> T {
         if value != self.value {
-            (self.value, self.since_ms) = (value.clone(), now_ms);
+            self.value = value.clone();
+            self.since_ms = now_ms;
         }
+
         if now_ms >= self.since_ms + grace_ms {
             value
         } else {
@@ -84,7 +96,8 @@ impl<T: Clone + Default + PartialEq> Debounce<T> {
 fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     let cuts = world.net().cuts();
     move |a, b| {
-        let (a, b) = (host::ip(a), host::ip(b));
+        let a = host::ip(a);
+        let b = host::ip(b);
         !cuts.contains(&(a, b)) && !cuts.contains(&(b, a))
     }
 }
@@ -127,10 +140,12 @@ pub(super) fn largest_majority(
             .flat_map(|(i, a)| nodes[i + 1..].iter().map(move |b| (*a, *b)));
         pairs.all(|(a, b)| connected(a, b))
     };
+
     if is_quorum(&voters) && is_clique(&voters) {
         return Some(voters);
     }
-    // Among sets of equal size, prefer the lower ids, which have the lower bits.
+
+    // Try every subset as a bit mask, the largest first. Among sets of equal size, prefer the lower ids, which have the lower bits.
     let mut sets: Vec<u32> = (0..1 << voters.len()).collect();
     sets.sort_by_key(|set| (Reverse(set.count_ones()), Reverse(set.reverse_bits())));
     let chosen = |set: u32| -> Vec<u64> {

@@ -16,7 +16,9 @@ const HANDOVER_MS: u64 = 10_000;
 
 #[derive(Default)]
 pub(super) struct HungDisks {
+    /// How long each disk has hung.
     stalled: Timers,
+    /// How long each node has led with a hung disk.
     leading: Timers,
 }
 
@@ -48,8 +50,12 @@ impl HungDisks {
         for host in world.nodes() {
             let node = host.id();
             let is_stalled = host.is_awake(now) && host.disk().is_log_stalled();
-            let gateway = cluster_view.gateway(node).filter(|_| is_stalled);
-            if self.stalled.expires(node, gateway.is_some(), now, REPORT_MS) {
+
+            let gateway = cluster_view.gateway(node);
+            if self
+                .stalled
+                .expires(node, is_stalled && gateway.is_some(), now, REPORT_MS)
+            {
                 let is_reported =
                     gateway.is_some_and(|gateway| gateway.health().disk_wait.as_secs() >= REPORTED_S);
                 let what = format!("n{node} doesn't report that its disk has hung for {REPORT_MS} ms");
@@ -57,6 +63,7 @@ impl HungDisks {
                 watch.count("a hung disk reported", is_reported.into());
                 watch.checked("liveness", 1, "hung disk(s) reported");
             }
+
             // The serving majority has no node with a hung disk.
             let leads =
                 is_stalled && cluster_view.leader() == Some(node) && !watch.serving.majority().is_empty();

@@ -29,7 +29,9 @@ const MIN_REQUEST_MS: u64 = 5 * MAX_SYNC_MS;
 #[derive(Default)]
 pub(super) struct LastingWatch {
     pub(super) checker: Lasting,
+    /// When the next sample is due.
     next_ms: u64,
+    /// The number of faults and exits in [`World::story`].
     story_len: usize,
     /// The sum of the nodes' boot numbers.
     boots: u64,
@@ -40,6 +42,22 @@ pub(super) struct LastingWatch {
     cursor: usize,
 }
 
+impl LastingWatch {
+    /// Records the sum of the nodes' boot numbers, and returns whether a node has restarted since the last sample.
+    fn note_boots(&mut self, boots: u64) -> bool {
+        let has_restart = boots != self.boots;
+        self.boots = boots;
+        has_restart
+    }
+
+    /// Records the leader, and returns whether an admin's order may have changed it since the last sample.
+    fn note_leader(&mut self, now_ms: u64, leader: Option<u64>) -> bool {
+        let has_changed = leader != self.leader;
+        self.leader = leader;
+        has_changed && self.ordered_ms.is_some_and(|at_ms| now_ms <= at_ms + ORDER_MS)
+    }
+}
+
 impl Observer {
     /// The situations that have lasted long enough for the promises of progress.
     pub(crate) fn lasting_periods(&self) -> Vec<Period> {
@@ -48,30 +66,37 @@ impl Observer {
 
     /// Checks the promises of progress until the faults end. The recovery checker takes over then.
     pub(super) fn check_lasting(&mut self, world: &World, view: &ClusterView) {
-        let (now, story_len) = (world.now_ms(), world.story().len());
-        let has_fault = std::mem::replace(&mut self.lasting.story_len, story_len) != story_len;
+        let now = world.now_ms();
+        let has_fault = world.story().len() != self.lasting.story_len;
+        self.lasting.story_len = world.story().len();
         if now >= world.quiet_from_ms() || (now < self.lasting.next_ms && !has_fault) {
             return;
         }
-        let (situation, sample) = (self.situation(world, view), self.sample(world, view));
+
+        let situation = self.situation(world, view);
+        let sample = self.sample(world, view);
         let lasting = &mut self.lasting;
         lasting.next_ms = now + INTERVAL_MS;
         if self.roster.lock().open > 0 {
             lasting.ordered_ms = Some(now);
         }
+
         let boots = world.nodes().iter().map(|host| view.life(host.id())).sum();
-        let has_restart = std::mem::replace(&mut lasting.boots, boots) != boots;
+        let has_restart = lasting.note_boots(boots);
         // An admin may have handed leadership to a node that lacks links.
-        let has_transfer = std::mem::replace(&mut lasting.leader, sample.leader) != sample.leader
-            && lasting.ordered_ms.is_some_and(|at_ms| now <= at_ms + ORDER_MS);
+        let has_transfer = lasting.note_leader(now, sample.leader);
+
         let checker = &mut lasting.checker;
         checker.limits_percent = Some(limits_percent(self.grace_ms));
         checker.closed_to_clients = world.undiallable_nodes();
         if has_fault || has_restart || has_transfer || !checker.is_in(&situation) {
             checker.begin(situation, sample);
         }
+
         timeline::read_new(&mut lasting.cursor, |event| {
-            write_of(event).into_iter().for_each(|write| checker.note(write));
+            if let Some(write) = write_of(event) {
+                checker.note(write);
+            }
         });
         for (checker, what) in checker.look(sample) {
             self.watch.complain(now, checker, Some(what));
@@ -85,6 +110,7 @@ impl Observer {
         sound.filter_map(|host| view.gateway(host.id())).collect()
     }
 
+    /// The leader, and how far any node with a correct ledger has come.
     fn sample(&self, world: &World, view: &ClusterView) -> Sample {
         let mut sample = Sample {
             at_ms: world.now_ms(),
@@ -101,75 +127,134 @@ impl Observer {
         sample
     }
 
+    /// The condition of the voters and their links. It is empty while no progress is promised, such as during a change of voters.
     fn situation(&self, world: &World, view: &ClusterView) -> Situation {
         let gateways = self.sound_gateways(world, view).into_iter();
         let newest = gateways.max_by_key(|gateway| gateway.ledger().read().applied());
-        let ([voters], Some(newest)) = (&self.configs[..], newest) else {
+        let Some(newest) = newest else {
             return Situation::default();
         };
-        let (keys, rules) = {
-            let ledger = newest.ledger().read();
-            (ledger.node_keys().clone(), ledger.rules())
+        let [voters] = &self.configs[..] else {
+            return Situation::default();
         };
+
         // Until an admin has endorsed the voters, a node that needs a snapshot may be unable to catch up.
+        let rules = newest.ledger().read().rules();
         if rules >= ledger::checkpoint::RULES && newest.health().unendorsed > 0 {
             return Situation::default();
         }
+
+        let survey = Survey {
+            world,
+            view,
+            newest,
+            voters,
+            hosts: world
+                .nodes()
+                .iter()
+                .filter(|host| voters.contains(&host.id()))
+                .collect(),
+            doubtful: self.doubtful_nodes(world, view, voters, newest),
+            gets_through: gets_through(world),
+        };
+        let conditions = survey
+            .hosts
+            .iter()
+            .map(|host| (host.id(), survey.condition(host)))
+            .collect();
+
+        let is_linked = linked(world);
+        let pairs = voters
+            .iter()
+            .flat_map(|&a| voters.range(a + 1..).map(move |&b| (a, b)));
+        let cuts = pairs.filter(|&(a, b)| !is_linked(a, b)).collect();
+
+        let machines = Vec::from_iter(survey.hosts.iter().map(|host| host.ip()));
+        let network = if self.lines_suit_timing(world) {
+            world.net().worst_grade(&machines)
+        } else {
+            Grade::Unsupported
+        };
+        Situation {
+            voters: conditions,
+            cuts,
+            network,
+        }
+    }
+
+    /// The nodes that can't be relied on: those that are damaged or dishonest, and voters whose key isn't the one in the `newest` ledger.
+    fn doubtful_nodes(
+        &self,
+        world: &World,
+        view: &ClusterView,
+        voters: &BTreeSet<u64>,
+        newest: &Gateway,
+    ) -> BTreeSet<u64> {
         let mut doubtful: BTreeSet<u64> = voters - &self.healthy_members();
         doubtful.extend(&self.dishonest);
         doubtful.extend(world.corruptions().iter().map(|corruption| corruption.node));
+
+        let ledger = newest.ledger().read();
+        let keys = ledger.node_keys();
         doubtful.extend(
             voters
                 .iter()
                 .filter(|node| view.signing_key(**node) != keys.get(*node)),
         );
+        doubtful
+    }
+}
 
-        let hosts = Vec::from_iter(world.nodes().iter().filter(|host| voters.contains(&host.id())));
-        let gets_through = gets_through(world);
-        let condition = |host: &&Host| {
-            let responds = host.is_awake(world.now_ms()) && view.gateway(host.id()).is_some();
-            // Among several voters, every linked majority has a node that clients can reach.
-            let serves_nobody = voters.len() == 1 && !world.net().is_diallable(host.ip());
-            // Without call-backs, a link may work for only one of its ends. It can then carry entries, but no signatures.
-            let has_half_link = hosts
-                .iter()
-                .any(|peer| gets_through(host.id(), peer.id()) && !gets_through(peer.id(), host.id()));
-            let is_called = hosts
-                .iter()
-                .any(|peer| peer.id() != host.id() && gets_through(peer.id(), host.id()));
+/// What the condition of each voter is derived from.
+struct Survey<'a, F> {
+    world: &'a World,
+    view: &'a ClusterView,
+    /// The node that has applied the most entries.
+    newest: &'a Gateway,
+    voters: &'a BTreeSet<u64>,
+    /// The voters' machines.
+    hosts: Vec<&'a Host>,
+    doubtful: BTreeSet<u64>,
+    /// See [`gets_through`].
+    gets_through: F,
+}
 
-            let condition = if !responds || host.is_newer() || serves_nobody || (has_half_link && !is_called)
-            {
-                Condition::Unreachable
-            } else if doubtful.contains(&host.id()) || !has_sound_disk(host) || has_half_link {
-                Condition::Doubtful
-            } else if host.disk().is_hung() {
-                Condition::Hung
-            } else if world.net().is_behind_tunnel(host.ip()) {
-                Condition::BehindTunnel
-            } else if world.net().loses_large_packets(host.ip()) {
-                Condition::SmallMtu
-            } else if host.disk().faults().slow_sync == PerMillion::NEVER {
-                Condition::Healthy
-            } else if newest.health().timing.request_ms >= MIN_REQUEST_MS {
-                Condition::Slow
-            } else {
-                Condition::Doubtful
-            };
-            (host.id(), condition)
+impl<F: Fn(u64, u64) -> bool> Survey<'_, F> {
+    /// The worst condition that applies to a voter.
+    fn condition(&self, host: &Host) -> Condition {
+        let world = self.world;
+        let node = host.id();
+        let responds = host.is_awake(world.now_ms()) && self.view.gateway(node).is_some();
+        // Among several voters, every linked majority has a node that clients can reach.
+        let serves_nobody = self.voters.len() == 1 && !world.net().is_diallable(host.ip());
+
+        // Without call-backs, a link may work for only one of its ends. It can then carry entries, but no signatures.
+        let gets_through = &self.gets_through;
+        let peers = || {
+            self.hosts
+                .iter()
+                .map(|peer| peer.id())
+                .filter(|peer| *peer != node)
         };
-        let is_linked = linked(world);
-        let pairs = voters
-            .iter()
-            .flat_map(|&a| voters.range(a + 1..).map(move |&b| (a, b)));
-        let machines = Vec::from_iter(hosts.iter().map(|host| host.ip()));
-        Situation {
-            voters: hosts.iter().map(condition).collect(),
-            cuts: pairs.filter(|&(a, b)| !is_linked(a, b)).collect(),
-            network: match self.lines_suit_timing(world) {
-                true => world.net().worst_grade(&machines),
-                false => Grade::Unsupported,
-            },
+        let has_half_link = peers().any(|peer| gets_through(node, peer) && !gets_through(peer, node));
+        let is_called = peers().any(|peer| gets_through(peer, node));
+
+        if !responds || host.is_newer() || serves_nobody || (has_half_link && !is_called) {
+            Condition::Unreachable
+        } else if self.doubtful.contains(&node) || !has_sound_disk(host) || has_half_link {
+            Condition::Doubtful
+        } else if host.disk().is_hung() {
+            Condition::Hung
+        } else if world.net().is_behind_tunnel(host.ip()) {
+            Condition::BehindTunnel
+        } else if world.net().loses_large_packets(host.ip()) {
+            Condition::SmallMtu
+        } else if host.disk().faults().slow_sync == PerMillion::NEVER {
+            Condition::Healthy
+        } else if self.newest.health().timing.request_ms >= MIN_REQUEST_MS {
+            Condition::Slow
+        } else {
+            Condition::Doubtful
         }
     }
 }
@@ -182,6 +267,7 @@ fn has_sound_disk(host: &Host) -> bool {
     !is_slow && faults.capacity.is_none() && !faults.lies
 }
 
+/// A client's request as the checker needs it, unless its result says nothing about progress.
 fn write_of(event: &Event) -> Option<Write> {
     let EventKind::Attempt(attempt) = &event.what else {
         return None;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use checkers::oracle::digest::Hash;
 use checkers::storage::{archive, retention};
+use ledger::Ledger;
 use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
 use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
@@ -24,57 +25,76 @@ impl Observer {
     /// Whether the final checks can stop waiting for `goal`.
     pub(crate) fn has_reached(&self, goal: Goal, world: &World, cluster: &Cluster) -> bool {
         let quiet_ms = self.changes.quiet_ms(world.now_ms());
+        if quiet_ms < QUIET_MS {
+            return false;
+        }
+
         match goal {
-            _ if quiet_ms < QUIET_MS => false,
             Goal::Drained if cluster.seal.auto && quiet_ms < QUIET_WITH_AUTO_SEAL_MS => false,
             Goal::Drained => {
                 self.is_drained(world) && self.overdue_compactions(world, &cluster.log).is_empty()
             }
-            Goal::Compacted => {
-                let away = self.roster.lock().away;
-                // The node that is kept down is meant to need a snapshot, so wait until the leader has purged everything too.
-                let keep = if away.is_some() {
-                    0
-                } else {
-                    cluster.log.keep_entries
-                };
-                self.healthy_nodes(world).iter().all(|(host, gateway)| {
-                    away == Some(host.id()) || leftovers(host, gateway, cluster, keep).is_empty()
-                })
-            }
+            Goal::Compacted => self.is_compacted(world, cluster),
         }
+    }
+
+    /// Whether the healthy members keep nothing that an ordered snapshot should have removed.
+    fn is_compacted(&self, world: &World, cluster: &Cluster) -> bool {
+        // The node that is kept down is meant to need a snapshot, so wait until the leader has purged everything too.
+        let away = self.roster.lock().away;
+        let keep = if away.is_some() {
+            0
+        } else {
+            cluster.log.keep_entries
+        };
+
+        self.healthy_nodes(world).iter().all(|(host, gateway)| {
+            away == Some(host.id()) || leftovers(host, gateway, cluster, keep).is_empty()
+        })
     }
 
     /// Whether no request can take effect any more, and no checker has a deadline running.
     fn is_drained(&self, world: &World) -> bool {
-        let is_idle = |host: &Host| {
-            let pending = self
-                .cluster_view
-                .lock()
-                .gateway(host.id())
-                .map(|gateway| gateway.status().pending);
-            host.is_awake(world.now_ms()) && !host.disk().sync_failed() && pending == Some(0)
-        };
-        let mut first = None;
-        let has_recovered = |(_, gateway): &(&Host, Gateway)| {
-            let status = gateway.status();
-            let view = view(gateway, &status);
-            view.leader.is_some()
-                && view.certified == view.newest_block
-                && membership_converged(gateway, &status)
-                && gateway.ledger().read().next_gate().is_none()
-                && *first.get_or_insert_with(|| view.clone()) == view
-        };
         // A damaged disk is watched for as long as possible, because its node may misbehave at any restart.
         self.excused.is_empty()
             && !world.net().has_data_after(world.now_ms() + IN_FLIGHT_MS)
-            && world.nodes().iter().all(is_idle)
-            && self.healthy_nodes(world).iter().all(has_recovered)
+            && world
+                .nodes()
+                .iter()
+                .all(|host| self.is_idle(host, world.now_ms()))
+            && self.has_recovered(world)
+    }
+
+    /// Whether a node runs on a working disk and has no pending request.
+    fn is_idle(&self, host: &Host, now_ms: u64) -> bool {
+        let cluster_view = self.cluster_view.lock();
+        let pending = cluster_view
+            .gateway(host.id())
+            .map(|gateway| gateway.status().pending);
+        host.is_awake(now_ms) && !host.disk().sync_failed() && pending == Some(0)
+    }
+
+    /// Whether the healthy members agree on their leader and their state, and have nothing left to certify, change or clear.
+    fn has_recovered(&self, world: &World) -> bool {
+        let mut first = None;
+        for (_, gateway) in &self.healthy_nodes(world) {
+            let status = gateway.status();
+            let view = view(gateway, &status);
+            let is_settled = view.leader.is_some()
+                && view.certified == view.newest_block
+                && membership_converged(gateway, &status)
+                && gateway.ledger().read().next_gate().is_none();
+            if !is_settled || *first.get_or_insert_with(|| view.clone()) != view {
+                return false;
+            }
+        }
+        true
     }
 
     /// The healthy members that have started.
     fn healthy_nodes<'a>(&self, world: &'a World) -> Vec<(&'a Host, Gateway)> {
-        let (healthy, cluster_view) = (self.healthy_members(), self.cluster_view.lock());
+        let healthy = self.healthy_members();
+        let cluster_view = self.cluster_view.lock();
         let hosts = world.nodes().iter().filter(|host| healthy.contains(&host.id()));
         hosts
             .filter_map(|host| Some((host, cluster_view.gateway(host.id())?.clone())))
@@ -87,8 +107,10 @@ impl Observer {
         self.watch.complain(world.now_ms(), "upkeep", violations);
     }
 
+    /// Describes the healthy members that are late with a snapshot or with purging their log.
     fn overdue_compactions(&self, world: &World, log: &config::Log) -> Vec<String> {
-        let (every, keep) = (log.snapshot_after_entries, log.keep_entries);
+        let every = log.snapshot_after_entries;
+        let keep = log.keep_entries;
         let check = |(host, gateway): &(&Host, Gateway)| {
             let applied = gateway.ledger().read().applied().unwrap_or(0);
             retention::left_alone(host.id(), host.disk(), applied, every, keep)
@@ -102,6 +124,7 @@ impl Observer {
         for (host, gateway) in self.healthy_nodes(world) {
             let violations = leftovers(host, &gateway, cluster, cluster.log.keep_entries);
             self.watch.complain(now, "upkeep", violations);
+
             let ledger = gateway.ledger().read();
             let digests: BTreeMap<String, Hash> = ledger
                 .files()
@@ -109,17 +132,25 @@ impl Observer {
                 .collect();
             self.watch
                 .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &digests));
-            for (epoch, files) in ledger.archived_epochs() {
-                if let Some((shared, part)) = ledger.group_of(epoch) {
-                    self.watch.count("an epoch archived in a group", 1);
-                    let supplement = u64::from(files.len() > shared.len());
-                    self.watch.count("an epoch of a group archived again", supplement);
-                    if part.is_compact(shared) {
-                        self.watch.count("an epoch archived in a compact table", 1);
-                        self.watch
-                            .count("an epoch of a compact table archived again", supplement);
-                    }
-                }
+            self.count_archived_groups(&ledger);
+        }
+    }
+
+    /// Counts the epochs that share their archive files with others.
+    fn count_archived_groups(&mut self, ledger: &Ledger) {
+        for (epoch, files) in ledger.archived_epochs() {
+            let Some((shared, part)) = ledger.group_of(epoch) else {
+                continue;
+            };
+
+            let archived_again = u64::from(files.len() > shared.len());
+            self.watch.count("an epoch archived in a group", 1);
+            self.watch
+                .count("an epoch of a group archived again", archived_again);
+            if part.is_compact(shared) {
+                self.watch.count("an epoch archived in a compact table", 1);
+                self.watch
+                    .count("an epoch of a compact table archived again", archived_again);
             }
         }
     }
@@ -128,9 +159,12 @@ impl Observer {
 /// Describes what an idle node wrongly keeps in memory or on its disk after an ordered snapshot. A leader may keep `leader_keeps`
 /// entries, because it purges its last ones only when the next entry arrives.
 fn leftovers(host: &Host, gateway: &Gateway, cluster: &Cluster, leader_keeps: u64) -> Vec<String> {
-    let (node, status) = (host.id(), gateway.status());
-    let (pending, permits) = (status.pending, gateway.archive_shares_taken());
+    let node = host.id();
+    let status = gateway.status();
+    let pending = status.pending;
+    let permits = gateway.archive_shares_taken();
     let ledger = gateway.ledger().read();
+
     let unarchived = match ledger.next_archive_task() {
         Some(ArchiveTask::Epoch(epoch)) => Some(epoch),
         Some(ArchiveTask::Group(epochs)) => epochs.first().map(ArchivedEpoch::epoch),
@@ -145,6 +179,7 @@ fn leftovers(host: &Host, gateway: &Gateway, cluster: &Cluster, leader_keeps: u6
         (permits > 0).then(|| format!("{permits} unused permits for archived epochs")),
         unarchived.map(|epoch| format!("epoch {epoch} in memory, which should have been archived")),
     ];
+
     let needed = ledger.files().map(|file| file.name.clone()).collect();
     let paths: Vec<String> = host.disk().files().into_iter().map(|(path, _)| path).collect();
     let keep = if status.leader == Some(node) {
@@ -152,6 +187,7 @@ fn leftovers(host: &Host, gateway: &Gateway, cluster: &Cluster, leader_keeps: u6
     } else {
         0
     };
+
     in_memory
         .into_iter()
         .flatten()

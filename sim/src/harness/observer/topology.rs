@@ -25,6 +25,7 @@ impl TopologyLog {
             undiallable: world.undiallable_nodes(),
             ..Topology::default()
         };
+
         let gets_through = gets_through(world);
         for to in world.nodes() {
             if !to.is_awake(world.now_ms()) || to.disk().is_hung() {
@@ -36,15 +37,18 @@ impl TopologyLog {
                 }
             }
         }
+
         let cuts_version = world.net().cuts_version();
         if topology == self.topology && cuts_version == self.cuts_version {
             return;
         }
+
         let cut_off = Connectivity::cut_off(world, &topology.voters);
         for node in cut_off.symmetric_difference(&self.cut_off) {
             timeline::note_of(*node, EventKind::CutOff(cut_off.contains(node)));
         }
         timeline::note_of_cluster(EventKind::Topology(Box::new(topology.clone())));
+
         *self = TopologyLog {
             topology,
             cuts_version,

@@ -10,6 +10,7 @@ use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use tokio::time::{Instant, sleep};
 
 use super::{Operator, RECOVERY_TIMEOUT};
+use crate::support::trace;
 use crate::workload::genesis::{key, public};
 
 impl Operator {
@@ -20,6 +21,8 @@ impl Operator {
         };
         let lagging = forger % self.site.borrow().nodes + 1;
         self.stop(&[lagging]).await;
+
+        // Make the forger the leader, so that it is the one that later sends the snapshot.
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         loop {
             sleep(Duration::from_secs(1)).await;
@@ -36,9 +39,11 @@ impl Operator {
                 ));
             }
         }
+
         if !self.lineage().0.is_empty() {
             self.record_coverage("a log compacted after a recovery");
         }
+
         // A leader purges once it has given up sending those entries.
         sleep(Duration::from_secs(2)).await;
         self.start(&[lagging]).await;
@@ -50,16 +55,19 @@ impl Operator {
         let Some(gateway) = self.gateway(node) else {
             return false;
         };
+
+        let (now_ms, _) = trace::current();
         let admin = key(self.site.borrow().seed, "admin", 0);
         let command = AdminCommand {
             cluster: self.site.borrow().setup.id(),
             node,
             order,
             not_after: gateway.glance().now.plus(admin_command::LIFETIME_MS / 2),
-            nonce: crate::support::trace::current().0.to_string(),
+            nonce: now_ms.to_string(),
         };
         let sign = |message: &[u8]| Signature(admin.sign(message).to_bytes());
         let body = json!({"order": admin_command::issue(&command, &public(&admin), sign)});
+
         let response = self
             .http
             .call(node, "cluster.order", None, &body, Duration::from_secs(5))

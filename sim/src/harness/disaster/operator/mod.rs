@@ -1,4 +1,6 @@
 //! An operator who loses disks, makes mistakes, and then recovers the cluster as the manual says.
+//!
+//! Each disaster gets the nodes in a random order, and picks its victims from the front. It ends with all nodes started.
 
 mod compaction;
 
@@ -9,7 +11,8 @@ use checkers::wal::DiskView;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::log::generation::{Lineage, Member};
-use ledger::{Action, Digest, NodeId};
+use ledger::query::certificate::Proof;
+use ledger::{Action, Digest, Epoch, NodeId};
 use raft::offline::{self, Image};
 use serde_json::json;
 use server::cluster::recovery::Source;
@@ -42,13 +45,9 @@ impl Operator {
         self.wait_until_certifying().await?;
         for _ in 0..self.rng.within(1..=2) {
             self.pause(500..=3_000).await;
+
             let mut nodes = self.all();
-            for position in (1..nodes.len()).rev() {
-                nodes.swap(
-                    position,
-                    usize::try_from(self.rng.within(0..=position as u64)).unwrap_or(0),
-                );
-            }
+            self.rng.shuffle(&mut nodes);
             match self.rng.below(5) {
                 0 => self.lose_majority(&nodes).await?,
                 1 => self.restore_minority(&nodes).await?,
@@ -56,6 +55,7 @@ impl Operator {
                 3 => self.remove_wrong_node(&nodes).await?,
                 _ => self.restore_backup(&nodes).await?,
             }
+
             self.wait_until_certifying().await?;
             self.check_kept().await;
             self.compact_without_one_node().await?;
@@ -67,10 +67,12 @@ impl Operator {
     async fn lose_majority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         let (lost, survivors) = nodes.split_at(nodes.len() / 2 + 1);
         let with_directories = self.rng.chance(PerMillion::percent(50));
-        self.record_coverage(match with_directories {
-            true => "a majority lost its disks and its record of earlier runs",
-            false => "a majority lost its disks",
+        self.record_coverage(if with_directories {
+            "a majority lost its disks and its record of earlier runs"
+        } else {
+            "a majority lost its disks"
         });
+
         let stopped = if self.rng.chance(PerMillion::percent(50)) {
             nodes
         } else {
@@ -83,12 +85,14 @@ impl Operator {
                 self.site.borrow().directories[node].wipe();
             }
         }
+
         // If no survivor is reachable, this is a rollback to the empty ledger, which is indistinguishable from a new cluster.
         if with_directories && self.rough {
             self.record_rollback();
         }
         self.start(nodes).await;
         self.pause(4_000..=8_000).await;
+
         self.record_coverage("a recovery from a survivor");
         self.recover_from(survivors[0], nodes).await
     }
@@ -96,15 +100,16 @@ impl Operator {
     /// The worst case: a restored minority and the nodes that lag form a majority, while all nodes that have the newest entries are down.
     async fn restore_minority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         self.record_coverage("a minority was restored from copies");
-        let (majority, count) = (
-            nodes.len() / 2 + 1,
-            self.rng.within(1..=(nodes.len() as u64 - 1) / 2),
-        );
+        let majority = nodes.len() / 2 + 1;
+        let count = self.rng.within(1..=(nodes.len() as u64 - 1) / 2);
         let (restored, lagging) = nodes[..majority].split_at(usize::try_from(count).unwrap_or(1));
+
+        // Copy first, so that the entries which are committed during the partition are missing from the copies too.
         let copies = self.copies(restored);
         let cut = Fault::Partition(lagging.iter().copied().collect());
         self.site.borrow_mut().requested.push(cut.clone());
         self.pause(2_000..=4_000).await;
+
         let newest: Vec<NodeId> = nodes
             .iter()
             .copied()
@@ -112,6 +117,7 @@ impl Operator {
             .collect();
         self.stop(&newest).await;
         self.restore(copies).await?;
+
         self.site.borrow_mut().requested.push(cut.ends());
         self.start(restored).await;
         self.pause(4_000..=9_000).await;
@@ -126,9 +132,11 @@ impl Operator {
         let restored = &nodes[..usize::try_from(count).unwrap_or(0)];
         let copies = self.copies(restored);
         self.pause(1_000..=4_000).await;
+
         self.stop(nodes).await;
         self.restore(copies).await?;
         self.record_rollback();
+
         self.start(restored).await;
         self.pause(0..=10_000).await;
         self.start(nodes).await;
@@ -141,18 +149,18 @@ impl Operator {
         let (dead, alive) = nodes.split_at((nodes.len() - 1) / 2);
         self.stop(dead).await;
         self.pause(1_000..=3_000).await;
-        let (contacted, wrong) = (*self.rng.pick(alive), *self.rng.pick(alive));
+        let contacted = *self.rng.pick(alive);
+        let wrong = *self.rng.pick(alive);
+
         // With an even number of voters, the removal would leave a quorum and be valid.
-        if let Some(gateway) = self.gateway(contacted).filter(|_| nodes.len() % 2 == 1) {
-            let (seed, cluster) = (self.site.borrow().seed, self.site.borrow().setup.id());
-            let not_after = gateway.glance().now.plus(10_000);
-            let action = Action::RevokeNode { node: wrong };
-            let nonce = u128::from(self.rng.next()).to_be_bytes();
-            let envelope = sign_envelope(&key(seed, "admin", 0), cluster, nonce, not_after, action);
-            let body = json!({"envelope": base64url(&envelope.to_bytes())});
+        if nodes.len() % 2 == 1
+            && let Some(gateway) = self.gateway(contacted)
+        {
+            let body = self.removal_request(wrong, &gateway);
+            let timeout = Duration::from_secs(12);
             match self
                 .http
-                .call(contacted, "envelope.submit", None, &body, Duration::from_secs(12))
+                .call(contacted, "envelope.submit", None, &body, timeout)
                 .await
             {
                 Ok(answer) if answer.status == 200 => {
@@ -166,23 +174,38 @@ impl Operator {
                 _ => return self.recover_from(contacted, nodes).await,
             }
         }
+
         self.start(nodes).await;
         Ok(())
+    }
+
+    /// The body of a request in which the admin removes a node. It expires ten seconds after the time at `gateway`.
+    fn removal_request(&mut self, node: NodeId, gateway: &Gateway) -> serde_json::Value {
+        let admin = key(self.site.borrow().seed, "admin", 0);
+        let cluster = self.site.borrow().setup.id();
+        let not_after = gateway.glance().now.plus(10_000);
+        let nonce = u128::from(self.rng.next()).to_be_bytes();
+
+        let envelope = sign_envelope(&admin, cluster, nonce, not_after, Action::RevokeNode { node });
+        json!({"envelope": base64url(&envelope.to_bytes())})
     }
 
     /// The cluster is recovered from a backup.
     async fn restore_backup(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         self.record_coverage("a recovery from a backup");
-        let (running, backup) = (self.copies(&nodes[..1]).remove(0).1, self.new_disk());
+        let running = self.copy_disk(nodes[0]);
+        let backup = self.new_disk();
         let image = offline::copy(Arc::new(running.mount()), Arc::new(backup.mount())).await;
         let image = image.map_err(|error| format!("no backup of n{}: {error}", nodes[0]))?;
+
         self.pause(0..=4_000).await;
         self.recover(image, nodes).await
     }
 
+    /// Recovers the cluster from the data of one of its nodes.
     async fn recover_from(&mut self, survivor: NodeId, nodes: &[NodeId]) -> Result<(), String> {
         self.stop(&[survivor]).await;
-        let disk = self.copies(&[survivor]).remove(0).1;
+        let disk = self.copy_disk(survivor);
         let image = Image::open(Arc::new(disk.mount())).await;
         self.recover(image.map_err(|error| format!("n{survivor}: {error}"))?, nodes)
             .await
@@ -190,22 +213,20 @@ impl Operator {
 
     /// Starts a new generation on `nodes[0]`. Some of the other machines stay in the old generation for a while.
     async fn recover(&mut self, image: Image, nodes: &[NodeId]) -> Result<(), String> {
-        let (seed, genesis) = (
-            self.site.borrow().seed,
-            self.site.borrow().setup.config(1).genesis,
-        );
+        let seed = self.site.borrow().seed;
+        let genesis = self.site.borrow().setup.config(1).genesis;
         let member = |node| Member {
             node,
             key: public(&node_key(seed, node, 0)),
             peer: peer(node),
         };
-        let (members, first, disk) = (
-            self.all().into_iter().map(member).collect(),
-            nodes[0],
-            self.new_disk(),
-        );
+        let members = self.all().into_iter().map(member).collect();
+
+        let first = nodes[0];
+        let disk = self.new_disk();
         let mut salt = Digest::ZERO;
         self.rng.fill(&mut salt.0);
+
         let failed = |error| format!("recovery failed: {error}");
         let source = Source::load(image, &genesis).await.map_err(failed)?;
         trace::record(format_args!(
@@ -221,22 +242,31 @@ impl Operator {
             .await;
         let (_, lineage) = recovered.map_err(failed)?;
 
+        self.move_to_generation(&lineage, &disk, nodes).await;
+        Ok(())
+    }
+
+    /// Restarts the machines in a new generation, in two batches. `nodes[0]` gets the `recovered` disk, and the others an empty one.
+    async fn move_to_generation(&mut self, lineage: &Lineage, recovered: &SimDisk, nodes: &[NodeId]) {
+        let first = nodes[0];
         self.site.borrow_mut().recovered_on = Some(first);
+
         let first_batch_len = usize::try_from(self.rng.within(1..=nodes.len() as u64)).unwrap_or(1);
         for batch in [&nodes[..first_batch_len], &nodes[first_batch_len..]] {
             self.stop(batch).await;
             for node in batch {
                 let mut site = self.site.borrow_mut();
                 site.lineages.insert(*node, lineage.clone());
-                match *node == first {
-                    true => site.disks[node].copy_of(&disk),
-                    false => site.disks[node].wipe(),
+                if *node == first {
+                    site.disks[node].copy_of(recovered);
+                } else {
+                    site.disks[node].wipe();
                 }
             }
+
             self.start(nodes).await;
             self.pause(1_000..=4_000).await;
         }
-        Ok(())
     }
 
     /// Waits until every node has a certificate for an epoch that no node has yet.
@@ -249,21 +279,9 @@ impl Operator {
             .filter_map(site::newest_epoch)
             .max();
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
+
         for node in self.all() {
-            while !self.gateway(node).is_some_and(|gateway| {
-                let epochs: Vec<_> = gateway
-                    .ledger()
-                    .read()
-                    .epochs()
-                    .filter(|epoch| Some(*epoch) > before)
-                    .collect();
-                let is_certified = |epoch| site::certified(&self.site, &gateway, epoch).is_some();
-                // A copy that is still in quarantine would count towards a majority of copies.
-                let marks = DiskView::list(&self.site.borrow().disks[&node], "copy");
-                let is_quarantined =
-                    gateway.is_quarantined() || marks.iter().any(|name| name == "quarantined");
-                !is_quarantined && epochs.into_iter().any(is_certified)
-            }) {
+            while !self.has_certificate_after(node, before) {
                 if Instant::now() > deadline {
                     return Err(format!(
                         "n{node} has no new certificate after {} s",
@@ -276,32 +294,60 @@ impl Operator {
         Ok(())
     }
 
+    /// Whether a node is out of quarantine and has a certificate for an epoch after `before`.
+    fn has_certificate_after(&self, node: NodeId, before: Option<Epoch>) -> bool {
+        let Some(gateway) = self.gateway(node) else {
+            return false;
+        };
+
+        // A copy that is still in quarantine would count towards a majority of copies.
+        let marks = DiskView::list(&self.site.borrow().disks[&node], "copy");
+        if gateway.is_quarantined() || marks.iter().any(|name| name == "quarantined") {
+            return false;
+        }
+
+        // Collect them first, because `certified` takes the ledger's lock again.
+        let epochs: Vec<Epoch> = gateway
+            .ledger()
+            .read()
+            .epochs()
+            .filter(|epoch| Some(*epoch) > before)
+            .collect();
+        epochs
+            .into_iter()
+            .any(|epoch| site::certified(&self.site, &gateway, epoch).is_some())
+    }
+
     /// Checks that the current ledger has every seal that was certified before a cut.
     async fn check_kept(&mut self) {
         let kept = self.site.borrow().certificates.kept_in(&self.lineage());
         for seal in kept {
-            let deadline = Instant::now() + RECOVERY_TIMEOUT;
-            let body = json!({"assetId": site::METER, "epoch": seal.epoch, "version": 0});
-            let served = loop {
-                let node = self.rng.within(1..=self.site.borrow().nodes);
-                match self
-                    .http
-                    .call(node, "balancing.proof", None, &body, Duration::from_secs(2))
-                    .await
-                {
-                    Ok(answer) if answer.status < 500 => {
-                        break serde_json::from_value::<ledger::query::certificate::Proof>(answer.body).ok();
-                    }
-                    _ if Instant::now() > deadline => break None,
-                    _ => sleep(Duration::from_millis(100)).await,
-                }
-            };
+            let served = self.fetch_proof(seal.epoch).await;
             if served.is_none_or(|proof| proof.seal.digest() != seal.digest) {
                 let what = format!(
                     "the certified seal of epoch {} is missing or has changed",
                     seal.epoch
                 );
                 return self.site.borrow_mut().violations.push(("durability", what));
+            }
+        }
+    }
+
+    /// Asks random nodes for the proof of an epoch's first seal, until one gives a definite answer or the time is up.
+    async fn fetch_proof(&mut self, epoch: Epoch) -> Option<Proof> {
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
+        let body = json!({"assetId": site::METER, "epoch": epoch, "version": 0});
+        loop {
+            let node = self.rng.within(1..=self.site.borrow().nodes);
+            let timeout = Duration::from_secs(2);
+            match self
+                .http
+                .call(node, "balancing.proof", None, &body, timeout)
+                .await
+            {
+                Ok(answer) if answer.status < 500 => return serde_json::from_value(answer.body).ok(),
+                _ if Instant::now() > deadline => return None,
+                _ => sleep(Duration::from_millis(100)).await,
             }
         }
     }
@@ -329,13 +375,19 @@ impl Operator {
         sleep(Duration::from_millis(5)).await;
     }
 
+    /// Copies a node's disk as it is now.
+    fn copy_disk(&mut self, node: NodeId) -> SimDisk {
+        let copy = self.new_disk();
+        copy.copy_of(&self.site.borrow().disks[&node]);
+        copy
+    }
+
     fn copies(&mut self, nodes: &[NodeId]) -> Vec<(NodeId, SimDisk)> {
-        let copy = |node: &NodeId| {
-            let copy = self.new_disk();
-            copy.copy_of(&self.site.borrow().disks[node]);
-            (*node, copy)
-        };
-        nodes.iter().map(copy).collect()
+        let mut copies = Vec::new();
+        for &node in nodes {
+            copies.push((node, self.copy_disk(node)));
+        }
+        copies
     }
 
     /// Replaces the disks of stopped nodes with copies, marked as `gridseal node` marks a disk that it recognises as a copy.
@@ -350,6 +402,7 @@ impl Operator {
         Ok(())
     }
 
+    /// Tells the checker that the current generation may now have certificates that contradict each other.
     fn record_rollback(&self) {
         let lineage = self.lineage();
         self.site.borrow_mut().certificates.rolled_back.insert(lineage);

@@ -1,0 +1,80 @@
+//! Checks that ledger time neither runs ahead of the voters' clocks nor falls behind them.
+
+use std::collections::BTreeMap;
+
+use checkers::consensus::progress::{Leading, majority_ms};
+use server::backend::NodeStatus;
+use server::gateway::{Backend as _, Gateway};
+
+use super::Observer;
+use crate::env::host::Host;
+use crate::env::world::World;
+use crate::harness::cluster::ClusterView;
+
+/// A node's ledger time. The greatest is the latest.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LedgerTime {
+    /// In virtual milliseconds.
+    pub(super) ms: u64,
+    pub(super) node: u64,
+}
+
+impl Observer {
+    /// Checks that the `latest` ledger time of any node isn't too far ahead, and that the leader's keeps up.
+    pub(super) fn check_time(
+        &mut self,
+        world: &World,
+        cluster_view: &ClusterView,
+        statuses: &[(&Gateway, NodeStatus)],
+        latest: LedgerTime,
+    ) {
+        let now = world.now_ms();
+        let clock = |host: &Host| (host.id(), host.clock().now_ms().saturating_sub(self.origin_ms));
+        let clocks: BTreeMap<u64, u64> = world.nodes().iter().map(clock).collect();
+
+        let views = statuses.iter().map(|(_, status)| &status.configs[..]);
+        self.ceiling.look(now, &clocks, views);
+        let violation = self.ceiling.too_fast(latest.node, latest.ms);
+        self.watch.checked(
+            "time",
+            u64::from(latest.ms > 0),
+            "sample(s) compared with the clocks",
+        );
+        self.watch.complain(now, "time", violation);
+
+        let leading = self.leading(cluster_view, statuses, clocks);
+        if self.has_slow_voter(world) {
+            self.pace.note_slow_disk(now);
+        }
+        let violation = self.pace.look(now, leading);
+        self.watch.complain(now, "time", violation);
+    }
+
+    /// The leader, if it has no alarm and belongs to a running, fully connected majority.
+    fn leading(
+        &self,
+        cluster_view: &ClusterView,
+        statuses: &[(&Gateway, NodeStatus)],
+        mut clocks: BTreeMap<u64, u64>,
+    ) -> Option<Leading> {
+        let node = cluster_view.leader()?;
+        let (gateway, status) = statuses.iter().find(|(_, status)| status.node == node)?;
+        let in_majority = self.watch.serving.majority().contains(&node);
+        if status.leader != Some(node) || !status.alarms.is_empty() || !in_majority {
+            return None;
+        }
+
+        let serving = self.watch.serving.majority();
+        clocks.retain(|node, _| serving.contains(node));
+        let mut members = status.voters.iter().chain(&status.learners);
+        let ledger = gateway.ledger().read();
+        Some(Leading {
+            node,
+            term: status.term,
+            clock_ms: majority_ms(&status.configs, &clocks),
+            may_jump: members.all(|node| serving.contains(node)),
+            ledger_ms: ledger.now().get().saturating_sub(self.origin_ms),
+            state: ledger.state().0,
+        })
+    }
+}
