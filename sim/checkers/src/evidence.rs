@@ -58,7 +58,8 @@ pub struct Evidence {
 impl Evidence {
     /// Records that a checker examined `count` more of `what`, which marks its plurals as [`counted`] expects.
     pub fn add(&mut self, checker: &'static str, count: u64, what: impl Into<Cow<'static, str>>) {
-        let (counts, what) = (self.counts.entry(checker).or_default(), what.into());
+        let counts = self.counts.entry(checker).or_default();
+        let what = what.into();
         match counts.iter_mut().find(|(_, known)| *known == what) {
             Some((total, _)) => *total += count,
             None => counts.push((count, what)),

@@ -35,8 +35,11 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
         format!("acknowledged write(s) found on {nodes}"),
     );
 
-    let compared = history.shown.values().next().filter(|_| history.shown.len() > 1);
-    let journals = compared.map_or(0, |shown| count(&shown.journals));
+    // A single node has no other to agree with.
+    let journals = match history.shown.values().next() {
+        Some(reference) if history.shown.len() > 1 => count(&reference.journals),
+        _ => 0,
+    };
     evidence.add("agreement", journals, format!("journal(s) equal on {nodes}"));
 
     let answered = writes().filter(|write| write.outcome != Outcome::Unknown);
@@ -64,7 +67,8 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
 
 /// Adds the evidence of the checkers that need the replayed log.
 pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence: &mut Evidence) {
-    let (book, entries) = (&comparison.book, count(&comparison.states));
+    let book = &comparison.book;
+    let entries = count(&comparison.states);
     evidence.add("replay", entries, "log entr(ies) replayed");
     evidence.add("oracle", entries, "log entr(ies) compared");
     evidence.add(
@@ -72,8 +76,10 @@ pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence:
         count(&comparison.first_answers),
         "signed action(s) compared",
     );
+
     let keyed = history.operations.iter().filter(|write| write.keyed);
     evidence.add("exactly once", count(keyed), "write(s) compared with the log");
+
     let signatures = book.blocks.values().flat_map(|block| &block.signers);
     evidence.add(
         "certificate soundness",
@@ -87,8 +93,10 @@ pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence:
     let journals = shown().take(1).flat_map(|shown| &shown.journals);
     let responses = count(journals) + count(queries());
     evidence.add("answers", responses, "response(s) equal to the oracle's");
+
     let proofs = shown().flat_map(|shown| &shown.proofs);
     evidence.add("certificates", count(proofs), "proof(s) verified offline");
+
     let seals = queries().flat_map(|query| tokens::seals(&query.body));
     let with_token = seals.filter(|seal| seal["seal"].is_string());
     evidence.add("tokens", count(with_token), "token(s) verified");

@@ -40,6 +40,9 @@ pub struct Violation {
     pub what: String,
 }
 
+/// The time of a violation that no single event caused, such as one in the nodes' final states. [`check`] replaces it.
+pub(crate) const NO_TIME: u64 = 0;
+
 /// Runs the checkers that need only the client history. A violation without a time of its own gets that of the last response.
 pub fn check(history: &History) -> Vec<Violation> {
     let checks: [(&'static str, Vec<(u64, String)>); 7] = [
@@ -51,13 +54,14 @@ pub fn check(history: &History) -> Vec<Violation> {
         ("linearizable reads", clients::reads::check(history)),
         ("metrics", clients::metrics::check(history)),
     ];
+
     let last_ms = history.last_ms();
-    let violations = checks.into_iter().flat_map(|(checker, violations)| {
-        violations.into_iter().map(move |(at_ms, what)| Violation {
-            at_ms: if at_ms == 0 { last_ms } else { at_ms },
-            checker,
-            what,
-        })
-    });
-    violations.collect()
+    let mut violations = Vec::new();
+    for (checker, found) in checks {
+        for (at_ms, what) in found {
+            let at_ms = if at_ms == NO_TIME { last_ms } else { at_ms };
+            violations.push(Violation { at_ms, checker, what });
+        }
+    }
+    violations
 }

@@ -1,5 +1,10 @@
 //! Monitors a running cluster from outside: durable disk contents and each node's status. Checkers get all their input from here or from
 //! the clients' [`History`].
+//!
+//! - During a run, the `look_at_…` methods pass each observation to the checkers that depend on the order of events.
+//! - After it, [`Monitor::conclude`] runs the checkers that need the whole history, and those that need a replay of the committed log.
+//! - Only the first few violations of each checker are kept, so the order in which the checks run decides which ones are reported.
+//! - A node that some checkers ignore is named in the [`Evidence`], with the reason.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +32,8 @@ use crate::evidence::Evidence;
 use crate::examined;
 use crate::history::services::Services;
 use crate::history::{History, Outcome};
-use crate::oracle::comparison::Payload;
+use crate::oracle::book::Book;
+use crate::oracle::comparison::{Comparison, Payload};
 use crate::oracle::digest::Hash;
 use crate::oracle::subject::Subject;
 
@@ -58,10 +64,13 @@ const OF_DISKS: &[&str] = &[
     "upkeep",
 ];
 
+/// How far a node's disk has been read.
 #[derive(Default)]
 struct Disk {
     tail: Tail,
+    /// The disk's version at the last read.
     version: Option<u64>,
+    /// The last covered index of each snapshot that has been read.
     snapshots: BTreeSet<u64>,
 }
 
@@ -70,6 +79,7 @@ struct Disk {
 pub struct Monitor {
     /// Whether the disks are read only after the run, so that the order of events is unknown.
     is_post_mortem: bool,
+    /// Nodes that are not checked, because their disks are deliberately corrupted.
     excused: BTreeSet<u64>,
     /// Nodes whose ledgers have an injected computation error.
     faulty_ledgers: BTreeSet<u64>,
@@ -94,6 +104,7 @@ pub struct Monitor {
     memberships: BTreeMap<(u64, u64), replay::Membership>,
     files: Files,
     violations: Vec<Violation>,
+    /// How often each [`coverage`] state was reached.
     seen: BTreeMap<&'static str, u64>,
     evidence: Evidence,
 }
@@ -160,6 +171,7 @@ impl Monitor {
             at_ms,
             disks.into_iter().map(|(node, disk_view)| (node, 0, disk_view)),
         );
+
         for (node, shown) in &history.shown {
             let status = NodeStatus {
                 applied: shown.status["applied"].as_u64(),
@@ -167,6 +179,7 @@ impl Monitor {
             };
             monitor.look_at_node(at_ms, *node, &status);
         }
+
         monitor.raft.end();
         monitor.collect(at_ms);
         monitor
@@ -229,76 +242,107 @@ impl Monitor {
         let mut changed = Vec::new();
         for (node, version, disk_view) in disks {
             let disk = self.disks.entry(node).or_default();
-            if !self.excused.contains(&node) && disk.version.replace(version) != Some(version) {
-                changed.push((node, disk_view));
+            if self.excused.contains(&node) || disk.version == Some(version) {
+                continue;
             }
+            disk.version = Some(version);
+            changed.push((node, disk_view));
         }
+
         // Read the signing records first: each must be durable before its signature appears in any log.
         for (node, disk_view) in &changed {
-            if let Some(signed) = wal::signed(*disk_view) {
-                // A node that signed a block has applied it, but may crash before its status reports that.
-                if !self.is_post_mortem {
-                    self.raft.applied(*node, signed.0);
-                }
-                self.attestations.on_disk(at_ms, *node, signed, self.backed_to());
-            }
+            self.read_signing_record(at_ms, *node, *disk_view);
         }
+
         let committed = self.backed_to();
         for (node, disk_view) in changed {
-            let disk = self.disks.entry(node).or_default();
-            for index in wal::snapshots(disk_view).difference(&disk.snapshots.clone()) {
-                // A snapshot counts only once its content is durable, not just its directory entry.
-                let Some(snapshot) = wal::snapshot(disk_view, *index) else {
-                    continue;
-                };
-                disk.snapshots.insert(*index);
-                self.raft.snapshot(node, *index);
-                // The archive files that the snapshot refers to must already be durable, so capture them now.
-                let finished = |name: &String| !name.ends_with(".draft");
-                for name in disk_view.list("archive").into_iter().filter(finished) {
-                    let file = self.files.entry((node, name));
-                    if let Entry::Vacant(vacant) = file {
-                        let content = disk_view.read(&format!("archive/{}", vacant.key().1), 0, usize::MAX);
-                        vacant.insert(content.into());
-                    }
-                }
-                self.memberships.insert((node, *index), snapshot.membership);
-                if !self.faulty_ledgers.contains(&node) {
-                    store_snapshot(&mut self.snapshots, node, *index, snapshot.body);
-                }
-            }
-            let changes = disk.tail.news(disk_view);
-            changes
-                .breaks
-                .iter()
-                .for_each(|what| self.raft.broken(node, what));
-            for record in &changes.records {
-                if let Record::Entry(id, _) = record {
-                    self.attestations.had(node, id.index);
-                }
-                if let Record::Entry(_, Payload::App(bytes)) = record {
-                    self.attestations.entry(bytes, committed);
-                }
-                match record {
-                    Record::Entry(..) => self.evidence.add("log matching", 1, "stored entr(ies) compared"),
-                    Record::Vote(_) | Record::Committed(_) => {
-                        self.evidence
-                            .add("monotonic", 1, "stored vote(s) and commit mark(s) in order");
-                    }
-                    _ => {}
-                }
-                self.raft.record(node, record);
-            }
+            // Read the snapshots before the log, which may be purged only as far as a snapshot covers it.
+            self.read_new_snapshots(node, disk_view);
+            self.read_new_records(node, disk_view, committed);
         }
         self.collect(at_ms);
     }
 
+    /// Reads which header a node has signed last.
+    fn read_signing_record(&mut self, at_ms: u64, node: u64, disk_view: &dyn DiskView) {
+        let Some((index, header)) = wal::signed(disk_view) else {
+            return;
+        };
+
+        // A node that signed a block has applied it, but may crash before its status reports that.
+        if !self.is_post_mortem {
+            self.raft.applied(node, index);
+        }
+        self.attestations
+            .on_disk(at_ms, node, (index, header), self.backed_to());
+    }
+
+    fn read_new_snapshots(&mut self, node: u64, disk_view: &dyn DiskView) {
+        let known = self.disks.entry(node).or_default().snapshots.clone();
+        for &index in wal::snapshots(disk_view).difference(&known) {
+            // A snapshot counts only once its content is durable, not just its directory entry.
+            let Some(snapshot) = wal::snapshot(disk_view, index) else {
+                continue;
+            };
+            self.disks.entry(node).or_default().snapshots.insert(index);
+            self.raft.snapshot(node, index);
+
+            // The archive files that the snapshot refers to must already be durable, so capture them now.
+            self.read_new_archive_files(node, disk_view);
+
+            self.memberships.insert((node, index), snapshot.membership);
+            if !self.faulty_ledgers.contains(&node) {
+                store_snapshot(&mut self.snapshots, node, index, snapshot.body);
+            }
+        }
+    }
+
+    fn read_new_archive_files(&mut self, node: u64, disk_view: &dyn DiskView) {
+        for name in disk_view.list("archive") {
+            if name.ends_with(".draft") {
+                continue;
+            }
+            if let Entry::Vacant(vacant) = self.files.entry((node, name)) {
+                let (_, name) = vacant.key();
+                let content = disk_view.read(&format!("archive/{name}"), 0, usize::MAX);
+                vacant.insert(content.into());
+            }
+        }
+    }
+
+    /// Checks what was added to a node's write-ahead log. The cluster's log is committed up to `committed`.
+    fn read_new_records(&mut self, node: u64, disk_view: &dyn DiskView, committed: Option<u64>) {
+        let changes = self.disks.entry(node).or_default().tail.news(disk_view);
+        for message in &changes.breaks {
+            self.raft.broken(node, message);
+        }
+
+        for record in &changes.records {
+            match record {
+                Record::Entry(id, payload) => {
+                    self.attestations.had(node, id.index);
+                    if let Payload::App(bytes) = payload {
+                        self.attestations.entry(bytes, committed);
+                    }
+                    self.evidence.add("log matching", 1, "stored entr(ies) compared");
+                }
+                Record::Vote(_) | Record::Committed(_) => {
+                    self.evidence
+                        .add("monotonic", 1, "stored vote(s) and commit mark(s) in order");
+                }
+                _ => {}
+            }
+            self.raft.record(node, record);
+        }
+    }
+
     /// The highest committed index that a quorum of disks backs.
     fn backed_to(&self) -> Option<u64> {
-        match self.is_post_mortem {
-            true => Some(u64::MAX),
-            false => self.raft.backed_to(),
+        // After the run, it is unknown what was committed when a node signed, so no signature counts as too early.
+        if self.is_post_mortem {
+            return Some(u64::MAX);
         }
+        self.raft.backed_to()
     }
 
     /// Records a running node's applied index. Call it at every observation, because the node may crash before the next.
@@ -312,6 +356,7 @@ impl Monitor {
         if self.excused.contains(&node) {
             return;
         }
+
         if let Some(term) = status.leads {
             self.raft.leads(node, term);
         }
@@ -330,13 +375,16 @@ impl Monitor {
     /// Checks recovery after the faults have ended. Pass `None` while faults last, or while a node that must recover is not running.
     pub fn look_at_all(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) {
         let required = nodes.map(|nodes| {
-            let exempt = [&self.excused, &self.faulty_ledgers, &self.halted];
-            let is_required = |(node, _): &(&u64, &View)| !exempt.iter().any(|group| group.contains(node));
-            let required = nodes.iter().filter(is_required);
+            let required = nodes.iter().filter(|(node, _)| self.must_recover(**node));
             required.map(|(node, view)| (*node, view.clone())).collect()
         });
+
         let findings = self.recovery.look(at_ms, required.as_ref());
         self.record_violations(at_ms, findings);
+    }
+
+    fn must_recover(&self, node: u64) -> bool {
+        !self.excused.contains(&node) && !self.faulty_ledgers.contains(&node) && !self.halted.contains(&node)
     }
 
     /// Records the violations of a checker that runs outside the monitor.
@@ -369,6 +417,7 @@ impl Monitor {
     /// What the checkers have examined so far, and the nodes that they ignore.
     pub fn evidence(&self) -> Evidence {
         let mut evidence = self.evidence.clone();
+
         // These take part even if no record ever becomes durable.
         evidence.add("log matching", 0, "record(s)");
         evidence.add("monotonic", 0, "record(s)");
@@ -379,6 +428,7 @@ impl Monitor {
             self.recovery.completed(),
             "recover(ies) within the deadlines",
         );
+
         for node in &self.excused {
             evidence.leave_out(
                 *node,
@@ -412,64 +462,34 @@ impl Monitor {
         history: &History,
         is_complete: bool,
     ) -> (Conclusion, Evidence) {
-        self.stability.end(at_ms);
-        self.serving.end(at_ms);
-        let stuck = progress::check(history, &self.stability).into_iter();
-        for (at_ms, what) in stuck.chain(progress::steady(history, &self.serving)) {
-            self.complain(at_ms, "majority progress", Some(what));
-        }
-        self.isolation.end(at_ms);
-        let of_programs = self.isolation.check_programs(&self.services.program_reads);
-        for (at_ms, what) in self.isolation.check(history).into_iter().chain(of_programs) {
-            self.complain(at_ms, "isolation", Some(what));
-        }
-        let refused = self.isolation.refused(history);
-        self.count("a stale read refused", refused);
-        self.checked(
-            "isolation",
-            refused,
-            "read(s) refused by a node without a majority",
-        );
-        let acknowledged = progress::acknowledged(history, &self.stability);
-        self.checked(
-            "majority progress",
-            acknowledged,
-            "write(s) acknowledged by a stable majority",
-        );
+        self.check_progress(at_ms, history);
+        self.check_isolation(at_ms, history);
         if !self.is_post_mortem {
-            let early = self.attestations.tokens(history);
-            for (at_ms, finding) in early.into_iter().chain(self.attestations.uncomputed(history)) {
-                self.record_violations(at_ms, [finding]);
-            }
+            self.check_issued_tokens(history);
         }
-        for (state, times) in self.raft.seen().clone() {
-            self.count(state, times);
-        }
-        let outcomes = history.operations.iter().map(|operation| &operation.outcome);
-        let unanswered = outcomes.filter(|outcome| **outcome == Outcome::Unknown).count();
-        self.count("a client gave up without an answer", unanswered as u64);
+        self.count_final_coverage(history);
+
         // Replay needs the log from its start. The caller is responsible for making that available.
         let log = self.raft.committed_log().filter(|log| !log.is_empty());
         if let Some(log) = &log {
             self.replay::<S>(at_ms, history, log);
         }
+
         for Violation { at_ms, checker, what } in crate::check(history) {
-            self.complain(at_ms, checker, Some(what));
+            self.record_violation(at_ms, checker, what);
         }
         examined::history(history, &mut self.evidence);
+
         let mut evidence = self.evidence();
         if is_complete {
-            // A community's run reads no final state through the API.
-            let has_left = |node: &&u64| !history.shown.is_empty() && !history.shown.contains_key(node);
-            for node in self.disks.keys().filter(has_left) {
-                evidence.leave_out(*node, "it is not a member at the end", OF_FINAL_STATE);
-            }
+            self.leave_out_former_members(history, &mut evidence);
         } else {
             evidence.end_early(OF_FINAL_STATE);
         }
         if log.is_none() {
             examined::no_replay(&mut evidence);
         }
+
         let conclusion = Conclusion {
             reached: coverage::of(&self.seen),
             violations: self.violations,
@@ -478,126 +498,228 @@ impl Monitor {
         (conclusion, evidence)
     }
 
-    fn replay<S: Subject>(&mut self, at_ms: u64, history: &History, log: &BTreeMap<u64, Payload>) {
-        let (comparison, differences) = replay::check::<S>(log, &self.snapshots, &self.files);
-        let book = &comparison.book;
-        let trusted_files = self
-            .files
-            .iter()
-            .filter(|((node, _), _)| !self.faulty_ledgers.contains(node));
-        let tables: BTreeMap<_, _> = trusted_files
-            .map(|((_, name), content)| (name.as_str(), content))
-            .collect();
-        examined::replay(history, &comparison, &mut self.evidence);
-        market::examined(&comparison.book.markets, &mut self.evidence);
-        self.evidence
-            .add("archive", tables.len() as u64, "file(s) compared with the log");
-        for (checker, findings) in [
-            ("replay", differences),
-            ("replay", replay::memberships(log, &self.memberships)),
-            (
-                "recovery",
-                replay::half_changed(history, log).into_iter().collect(),
-            ),
-            ("replay", replay::shown(history, &comparison)),
-            ("archive", archive::tables(&tables, book, S::rows)),
-            ("answers", answers::check(history, book)),
-            ("certificates", certificates::check::<S>(history, book)),
-            ("tokens", tokens::check(history, book)),
-            (
-                market::CHECKER,
-                market::check::<S>(&comparison.book.markets, &self.services),
-            ),
-        ] {
-            self.record_violations(at_ms, findings.into_iter().map(|what| (checker, what)));
-        }
-        let oracle_differences = comparison.differences.iter();
-        self.record_violations(
-            at_ms,
-            oracle_differences.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))),
+    /// Checks that stable majorities acknowledged writes, in a run that ends at `end_ms`.
+    fn check_progress(&mut self, end_ms: u64, history: &History) {
+        self.stability.end(end_ms);
+        self.serving.end(end_ms);
+
+        self.record_timed("majority progress", progress::check(history, &self.stability));
+        self.record_timed("majority progress", progress::steady(history, &self.serving));
+
+        let acknowledged = progress::acknowledged(history, &self.stability);
+        self.checked(
+            "majority progress",
+            acknowledged,
+            "write(s) acknowledged by a stable majority",
         );
-        let covered = |node| self.disks.get(&node)?.snapshots.last().copied();
-        let signed = [
-            self.attestations.check(book),
-            self.attestations.idle(history, covered),
-        ];
-        self.record_violations(at_ms, signed.into_iter().flatten());
-        let state_findings = self.states.check(&comparison.states).into_iter();
-        self.record_violations(at_ms, state_findings.chain(invariants::check(book)));
+    }
+
+    /// Checks that nodes without a majority answered no linearizable read, in a run that ends at `end_ms`.
+    fn check_isolation(&mut self, end_ms: u64, history: &History) {
+        self.isolation.end(end_ms);
+
+        self.record_timed("isolation", self.isolation.check(history));
+        self.record_timed(
+            "isolation",
+            self.isolation.check_programs(&self.services.program_reads),
+        );
+
+        let refused = self.isolation.refused(history);
+        self.count("a stale read refused", refused);
+        self.checked(
+            "isolation",
+            refused,
+            "read(s) refused by a node without a majority",
+        );
+    }
+
+    /// Checks that each node issued tokens only for blocks that it had computed and signed by then.
+    fn check_issued_tokens(&mut self, history: &History) {
+        let too_early = self.attestations.tokens(history);
+        let uncomputed = self.attestations.uncomputed(history);
+        for (at_ms, (checker, what)) in too_early.into_iter().chain(uncomputed) {
+            self.record_violation(at_ms, checker, what);
+        }
+    }
+
+    /// Adds the coverage states that the Raft checker and the history have kept until the end.
+    fn count_final_coverage(&mut self, history: &History) {
+        for (state, times) in self.raft.seen().clone() {
+            self.count(state, times);
+        }
+
+        let outcomes = history.operations.iter().map(|operation| &operation.outcome);
+        let unanswered = outcomes.filter(|outcome| **outcome == Outcome::Unknown).count();
+        self.count("a client gave up without an answer", unanswered as u64);
+    }
+
+    /// Notes the nodes that have a disk, but no final state.
+    fn leave_out_former_members(&self, history: &History, evidence: &mut Evidence) {
+        // A community's run reads no final state through the API.
+        if history.shown.is_empty() {
+            return;
+        }
+
+        for node in self.disks.keys() {
+            if !history.shown.contains_key(node) {
+                evidence.leave_out(*node, "it is not a member at the end", OF_FINAL_STATE);
+            }
+        }
+    }
+
+    /// Replays the committed log on a fresh ledger and on the oracle, and runs the checkers that compare something with the result.
+    fn replay<S: Subject>(&mut self, at_ms: u64, history: &History, log: &BTreeMap<u64, Payload>) {
+        let (comparison, snapshot_differences) = replay::check::<S>(log, &self.snapshots, &self.files);
+        let book = &comparison.book;
+        examined::replay(history, &comparison, &mut self.evidence);
+        market::examined(&book.markets, &mut self.evidence);
+
+        // What the nodes stored and returned.
+        self.complain(at_ms, "replay", snapshot_differences);
+        self.complain(at_ms, "replay", replay::memberships(log, &self.memberships));
+        self.complain(at_ms, "recovery", replay::half_changed(history, log));
+        self.complain(at_ms, "replay", replay::shown(history, &comparison));
+        self.check_archive::<S>(at_ms, book);
+        self.complain(at_ms, "answers", answers::check(history, book));
+        self.complain(at_ms, "certificates", certificates::check::<S>(history, book));
+        self.complain(at_ms, "tokens", tokens::check(history, book));
+        self.complain(
+            at_ms,
+            market::CHECKER,
+            market::check::<S>(&book.markets, &self.services),
+        );
+
+        // What the ledger computed, and what the nodes signed.
+        for difference in &comparison.differences {
+            let what = format!("at entry {}, {}", difference.index, difference.what);
+            self.record_violation(at_ms, difference.kind.checker(), what);
+        }
+        self.check_signatures(at_ms, history, book);
+        self.record_violations(at_ms, self.states.check(&comparison.states));
+        self.record_violations(at_ms, invariants::check(book));
+
+        // What clients and programs were told during the run.
         for (at_ms, checker, what) in exactly_once::check(history, &comparison) {
-            self.record_violations(at_ms, [(checker, what)]);
+            self.record_violation(at_ms, checker, what);
         }
         let last_index = log.keys().next_back().copied().unwrap_or_default();
-        programs::examined(
-            history,
-            &self.services.program_writes,
-            last_index,
-            &mut self.evidence,
-        );
-        for (at_ms, checker, what) in programs::check(
-            history,
-            &self.services.program_writes,
-            &comparison.first_answers,
-            last_index,
-        ) {
-            self.record_violations(at_ms, [(checker, what)]);
+        self.check_program_writes(history, &comparison, last_index);
+        self.check_program_reads(history, book, last_index);
+        self.check_services(history, log, book);
+        self.check_rights(history, &comparison);
+
+        for (state, times) in &comparison.seen {
+            self.count(state, *times);
         }
+    }
+
+    fn check_archive<S: Subject>(&mut self, at_ms: u64, book: &Book) {
+        let mut tables = BTreeMap::new();
+        for ((node, name), content) in &self.files {
+            if !self.faulty_ledgers.contains(node) {
+                tables.insert(name.as_str(), content);
+            }
+        }
+
+        self.evidence
+            .add("archive", tables.len() as u64, "file(s) compared with the log");
+        let violations = archive::tables(&tables, book, S::rows);
+        self.complain(at_ms, "archive", violations);
+    }
+
+    /// Checks that the nodes signed the replayed headers, and that none of them stopped signing.
+    fn check_signatures(&mut self, at_ms: u64, history: &History, book: &Book) {
+        self.record_violations(at_ms, self.attestations.check(book));
+
+        let newest_snapshot = |node| self.disks.get(&node)?.snapshots.last().copied();
+        let idle = self.attestations.idle(history, newest_snapshot);
+        self.record_violations(at_ms, idle);
+    }
+
+    fn check_program_writes<S>(&mut self, history: &History, comparison: &Comparison<S>, last_index: u64) {
+        let writes = &self.services.program_writes;
+        programs::examined(history, writes, last_index, &mut self.evidence);
+
+        let violations = programs::check(history, writes, &comparison.first_answers, last_index);
+        for (at_ms, checker, what) in violations {
+            self.record_violation(at_ms, checker, what);
+        }
+    }
+
+    fn check_program_reads(&mut self, history: &History, book: &Book, last_index: u64) {
         let mut reads = std::mem::take(&mut self.services.program_reads);
         reads.retain(|read| !self.faulty_ledgers.contains(&read.node));
+
         // If the run ended early, the monitor may not have seen the newest entries.
         let known_to = if history.shown.is_empty() {
             last_index
         } else {
             u64::MAX
         };
-        let (compared, defects) = program_reads::check(&reads, &history.operations, book, known_to);
+        let (compared, violations) = program_reads::check(&reads, &history.operations, book, known_to);
+
         self.checked(
             "linearizable reads",
             compared,
             "read(s) of programs compared with the log",
         );
-        for (at_ms, what) in defects {
-            self.record_violations(at_ms, [("linearizable reads", what)]);
-        }
+        self.record_timed("linearizable reads", violations);
+    }
+
+    fn check_services(&mut self, history: &History, log: &BTreeMap<u64, Payload>, book: &Book) {
         for (checker, unit, findings) in services::check(history, &self.services, log, book) {
             // Only the caller knows whether a service without responses was part of the run.
             if findings.compared > 0 {
                 self.checked(checker, findings.compared, unit);
             }
-            for (at_ms, what) in findings.violations {
-                self.record_violations(at_ms, [(checker, what)]);
-            }
-        }
-        let rights = rights::check(history, &self.growth, &comparison);
-        self.checked(
-            "rights",
-            rights.seen.values().sum(),
-            "request(s) compared with the grants",
-        );
-        for (at_ms, what) in rights.found {
-            self.record_violations(at_ms, [("rights", what)]);
-        }
-        for (state, times) in comparison.seen.iter().chain(&rights.seen) {
-            self.count(state, *times);
+            self.record_timed(checker, findings.violations);
         }
     }
 
+    fn check_rights<S>(&mut self, history: &History, comparison: &Comparison<S>) {
+        let verdict = rights::check(history, &self.growth, comparison);
+        self.checked(
+            "rights",
+            verdict.seen.values().sum(),
+            "request(s) compared with the grants",
+        );
+
+        self.record_timed("rights", verdict.found);
+        for (state, times) in verdict.seen {
+            self.count(state, times);
+        }
+    }
+
+    /// Ends an observation: notes how far the log has grown, and records what the checkers of Raft and of signatures have found.
     fn collect(&mut self, at_ms: u64) {
-        let [committed, written] = [self.committed_to(), self.written_to()].map(Option::unwrap_or_default);
+        let committed = self.committed_to().unwrap_or_default();
+        let written = self.written_to().unwrap_or_default();
         self.growth.look(at_ms, committed, written);
+
         let findings = [self.raft.take_found(), self.attestations.take_found()];
         self.record_violations(at_ms, findings.into_iter().flatten());
     }
 
+    /// Records one checker's violations, each of which has its own time.
+    fn record_timed(&mut self, checker: &'static str, violations: Vec<(u64, String)>) {
+        for (at_ms, what) in violations {
+            self.record_violation(at_ms, checker, what);
+        }
+    }
+
     fn record_violations(&mut self, at_ms: u64, findings: impl IntoIterator<Item = Finding>) {
         for (checker, what) in findings {
-            let known = self
-                .violations
-                .iter()
-                .filter(|violation| violation.checker == checker);
-            if known.count() < MAX_VIOLATIONS_PER_CHECKER {
-                self.violations.push(Violation { at_ms, checker, what });
-            }
+            self.record_violation(at_ms, checker, what);
+        }
+    }
+
+    fn record_violation(&mut self, at_ms: u64, checker: &'static str, what: String) {
+        let known = self
+            .violations
+            .iter()
+            .filter(|violation| violation.checker == checker);
+        if known.count() < MAX_VIOLATIONS_PER_CHECKER {
+            self.violations.push(Violation { at_ms, checker, what });
         }
     }
 }

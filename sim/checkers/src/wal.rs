@@ -2,6 +2,9 @@
 //!
 //! It reads through [`DiskView`]: the durable part of a simulated disk, or the files of a process that has exited. Reading is incremental,
 //! so a growing log can be followed.
+//!
+//! The log is a series of segment files. Each has a header, followed by frames with one [`Record`] each. Frames are numbered consecutively
+//! across segments. Reading a segment stops at the first frame that is incomplete, corrupt or out of sequence.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,9 +16,13 @@ use crate::oracle::comparison::Payload;
 
 const DIR: &str = "log";
 const MAGIC: &[u8; 8] = b"GRIDWAL\x01";
+/// The length of a segment's header, in bytes.
 const SEGMENT_HEAD: usize = 84;
+/// The length of a frame's header, in bytes.
 const FRAME_HEAD: usize = 29;
+/// The last byte of a frame's header.
 const HEAD_END: u8 = 0xF7;
+/// The byte that follows a frame's body.
 const BODY_END: u8 = 0xE7;
 
 /// Read-only access to a node's disk.
@@ -114,6 +121,7 @@ pub enum Record {
 #[derive(Clone, Debug, Default)]
 pub struct Tail {
     open: Option<OpenSegment>,
+    /// The sequence number that the next frame must have.
     next_seq: Option<u64>,
 }
 
@@ -121,7 +129,31 @@ pub struct Tail {
 struct OpenSegment {
     id: u64,
     salt: u32,
+    /// Where the next frame begins.
     offset: u64,
+}
+
+impl OpenSegment {
+    fn at_first_frame(id: u64, header: &SegmentHeader) -> Self {
+        OpenSegment {
+            id,
+            salt: header.salt,
+            offset: SEGMENT_HEAD as u64,
+        }
+    }
+}
+
+struct SegmentHeader {
+    /// The initial value of the checksums of the frames' headers. It ties a frame to this disk and this segment.
+    salt: u32,
+    /// The sequence number of the first frame.
+    first_seq: u64,
+}
+
+struct FrameHeader {
+    body_len: usize,
+    seq: u64,
+    body_crc: u32,
 }
 
 /// The data that was added to a log since the last read.
@@ -135,6 +167,23 @@ pub struct Changes {
     pub(crate) truncation: Option<String>,
 }
 
+impl Changes {
+    /// Records a break unless a segment begins with the frame that follows the last one read.
+    fn check_continuity(&mut self, segment: u64, expected_seq: u64, first_seq: u64) {
+        if expected_seq < first_seq {
+            let missing = first_seq - expected_seq;
+            self.breaks.push(format!(
+                "segment {segment} counts {missing} earlier frames that are missing"
+            ));
+        } else if expected_seq > first_seq {
+            let lost = expected_seq - first_seq;
+            let message = format!("segment {segment} has lost {lost} earlier frames");
+            self.truncation.get_or_insert_with(|| message.clone());
+            self.breaks.push(message);
+        }
+    }
+}
+
 impl Tail {
     /// Reads everything that was appended since the last call.
     pub fn news(&mut self, disk: &dyn DiskView) -> Changes {
@@ -144,37 +193,27 @@ impl Tail {
             .iter()
             .filter_map(|name| segment_id(name))
             .collect();
+
         loop {
+            // Finish the open segment first, because its last frame decides with which one the next segment must begin.
             if let Some(mut open) = self.open {
                 self.read_frames(disk, &mut open, &mut changes.records);
                 self.open = Some(open);
             }
+
             let after = self.open.map_or(0, |open| open.id + 1);
             let Some(id) = ids.range(after..).next().copied() else {
                 return changes;
             };
-            let Some((salt, first_seq)) = read_head(disk, id) else {
+            let Some(header) = segment_header(disk, id) else {
                 return changes;
             };
-            match self.next_seq.replace(first_seq) {
-                Some(expected) if expected < first_seq => {
-                    changes.breaks.push(format!(
-                        "segment {id} counts {} earlier frames that are missing",
-                        first_seq - expected
-                    ));
-                }
-                Some(expected) if expected > first_seq => {
-                    let message = format!("segment {id} has lost {} earlier frames", expected - first_seq);
-                    changes.truncation.get_or_insert_with(|| message.clone());
-                    changes.breaks.push(message);
-                }
-                _ => {}
+
+            if let Some(expected_seq) = self.next_seq {
+                changes.check_continuity(id, expected_seq, header.first_seq);
             }
-            self.open = Some(OpenSegment {
-                id,
-                salt,
-                offset: SEGMENT_HEAD as u64,
-            });
+            self.next_seq = Some(header.first_seq);
+            self.open = Some(OpenSegment::at_first_frame(id, &header));
         }
     }
 
@@ -182,19 +221,21 @@ impl Tail {
         let path = path(open.id);
         loop {
             let head = disk.read(&path, open.offset, FRAME_HEAD);
-            let Some((len, seq)) = frame_head(&head, open.salt) else {
+            let Some(header) = frame_header(&head, open.salt) else {
                 return;
             };
-            if self.next_seq != Some(seq) {
+            if self.next_seq != Some(header.seq) {
                 return;
             }
-            let rest = disk.read(&path, open.offset + FRAME_HEAD as u64, len + 1);
-            let Some(record) = frame_body(&head, &rest, len).and_then(record) else {
+
+            let rest = disk.read(&path, open.offset + FRAME_HEAD as u64, header.body_len + 1);
+            let Some(record) = frame_body(&header, &rest).and_then(record) else {
                 return;
             };
+
             records.push(record);
-            open.offset += (FRAME_HEAD + len + 1) as u64;
-            self.next_seq = Some(seq + 1);
+            open.offset += (FRAME_HEAD + header.body_len + 1) as u64;
+            self.next_seq = Some(header.seq + 1);
         }
     }
 }
@@ -204,15 +245,11 @@ pub fn segments(disk: &dyn DiskView) -> Vec<(u64, Vec<Record>)> {
     let mut all = Vec::new();
     for id in disk.list(DIR).iter().filter_map(|name| segment_id(name)) {
         let mut records = Vec::new();
-        if let Some((salt, first_seq)) = read_head(disk, id) {
-            let mut open = OpenSegment {
-                id,
-                salt,
-                offset: SEGMENT_HEAD as u64,
-            };
+        if let Some(header) = segment_header(disk, id) {
+            let mut open = OpenSegment::at_first_frame(id, &header);
             let mut tail = Tail {
                 open: None,
-                next_seq: Some(first_seq),
+                next_seq: Some(header.first_seq),
             };
             tail.read_frames(disk, &mut open, &mut records);
         }
@@ -230,8 +267,8 @@ fn path(id: u64) -> String {
     format!("{DIR}/{id:016x}.wal")
 }
 
-/// Reads a segment header, and returns the checksum salt of its frames and the sequence number of the first frame.
-fn read_head(disk: &dyn DiskView, id: u64) -> Option<(u32, u64)> {
+/// Reads a segment's header. Returns `None` if it is incomplete or corrupt, or belongs to another segment.
+fn segment_header(disk: &dyn DiskView, id: u64) -> Option<SegmentHeader> {
     let bytes = disk.read(&path(id), 0, SEGMENT_HEAD);
     let (content, crc) = bytes.split_last_chunk::<4>()?;
     if bytes.len() != SEGMENT_HEAD
@@ -240,41 +277,56 @@ fn read_head(disk: &dyn DiskView, id: u64) -> Option<(u32, u64)> {
     {
         return None;
     }
+
     let mut fields = Fields(content.get(48..)?.to_vec().into());
-    let disk = fields.array::<16>()?;
-    let (stored_id, first_seq) = (fields.u64()?, fields.u64()?);
-    (stored_id == id).then(|| (crc32c_append(crc32c(&disk), &id.to_be_bytes()), first_seq))
+    let disk_id = fields.array::<16>()?;
+    let stored_id = fields.u64()?;
+    let first_seq = fields.u64()?;
+    if stored_id != id {
+        return None;
+    }
+
+    let salt = crc32c_append(crc32c(&disk_id), &id.to_be_bytes());
+    Some(SegmentHeader { salt, first_seq })
 }
 
-/// Validates a frame header, and returns the body length and the sequence number.
-fn frame_head(head: &[u8], salt: u32) -> Option<(usize, u64)> {
+/// Decodes a frame's header. Returns `None` if it is incomplete or corrupt.
+fn frame_header(head: &[u8], salt: u32) -> Option<FrameHeader> {
     let mut fields = Fields(head.get(..FRAME_HEAD)?.to_vec().into());
-    let (len, seq, _batch, _body_crc, crc) = (
-        fields.u32()?,
-        fields.u64()?,
-        fields.u64()?,
-        fields.u32()?,
-        fields.u32()?,
-    );
-    let is_valid = crc32c_append(salt, &head[..24]) == crc && fields.u8()? == HEAD_END && len > 0;
-    is_valid.then_some((usize::try_from(len).ok()?, seq))
+    let body_len = fields.u32()?;
+    let seq = fields.u64()?;
+    let _batch = fields.u64()?;
+    let body_crc = fields.u32()?;
+    let header_crc = fields.u32()?;
+    let end = fields.u8()?;
+
+    // The header's checksum covers the four fields before it.
+    if crc32c_append(salt, &head[..24]) != header_crc || end != HEAD_END || body_len == 0 {
+        return None;
+    }
+    Some(FrameHeader {
+        body_len: usize::try_from(body_len).ok()?,
+        seq,
+        body_crc,
+    })
 }
 
-fn frame_body(head: &[u8], rest: &[u8], len: usize) -> Option<Bytes> {
-    let crc = u32::from_be_bytes(head.get(20..24)?.try_into().ok()?);
-    let body = rest.get(..len)?;
-    (rest.get(len) == Some(&BODY_END) && crc32c(body) == crc).then(|| body.to_vec().into())
+/// Returns the body from the bytes that follow a frame's header, or `None` if it is incomplete or corrupt.
+fn frame_body(header: &FrameHeader, rest: &[u8]) -> Option<Bytes> {
+    let body = rest.get(..header.body_len)?;
+    let is_intact = rest.get(header.body_len) == Some(&BODY_END) && crc32c(body) == header.body_crc;
+    is_intact.then(|| body.to_vec().into())
 }
 
+/// Reads big-endian fields from the front of a buffer. Each method returns `None` if too few bytes are left.
 struct Fields(Bytes);
 
 impl Fields {
     fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        (self.0.len() >= N)
-            .then(|| self.0.split_to(N))?
-            .as_ref()
-            .try_into()
-            .ok()
+        if self.0.len() < N {
+            return None;
+        }
+        self.0.split_to(N).as_ref().try_into().ok()
     }
 
     fn u8(&mut self) -> Option<u8> {
@@ -382,14 +434,19 @@ pub fn snapshot(disk: &dyn DiskView, index: u64) -> Option<SnapshotFile> {
     if head.len() != HEAD || !head.starts_with(b"GRIDSNP\x02") {
         return None;
     }
+
     let mut fields = Fields(head.get(48..)?.to_vec().into());
-    let (meta_len, len, crc) = (fields.u32()?, fields.u64()?, fields.u32()?);
+    let meta_len = fields.u32()?;
+    let len = fields.u64()?;
+    let crc = fields.u32()?;
+
     let meta = disk.read(&path, HEAD as u64, usize::try_from(meta_len).ok()?);
     let meta = postcard::take_from_bytes::<SnapshotMeta>(&meta).ok();
     let membership = meta.map(|(meta, _)| {
         let at = meta.membership_at.map(|(_, _, index)| index);
         (at, meta.membership.configs)
     });
+
     let body_at = HEAD as u64 + u64::from(meta_len);
     let body = disk.read(&path, body_at, usize::try_from(len).ok()?);
     (body.len() as u64 == len && crc32c(&body) == crc).then(|| SnapshotFile {
@@ -401,18 +458,31 @@ pub fn snapshot(disk: &dyn DiskView, index: u64) -> Option<SnapshotFile> {
 
 /// Returns the node's durable record of the last header it signed: the block index and the header digest.
 pub fn signed(disk: &dyn DiskView) -> Option<(u64, [u8; 32])> {
-    let slot = |at: u64| {
-        let bytes = disk.read("signed/last", at, 68);
-        let (content, crc) = bytes.split_last_chunk::<4>()?;
-        if !content.starts_with(b"GSSIGND2") || crc32c(content) != u32::from_be_bytes(*crc) {
-            return None;
-        }
-        let mut fields = Fields(content.get(8..)?.to_vec().into());
-        Some((fields.u64()?, fields.u64()?, fields.array()?))
-    };
-    let newest = [slot(0), slot(4_096)]
-        .into_iter()
-        .flatten()
-        .max_by_key(|(sequence, ..)| *sequence)?;
-    Some((newest.1, newest.2))
+    // The file has two slots, so that a torn write leaves one of them intact.
+    let slots = [signed_slot(disk, 0), signed_slot(disk, 4_096)];
+    let newest = slots.into_iter().flatten().max_by_key(|slot| slot.sequence)?;
+    Some((newest.index, newest.header))
+}
+
+/// One copy of the record of the last signed header.
+struct SignedSlot {
+    /// Increases with each write.
+    sequence: u64,
+    index: u64,
+    header: [u8; 32],
+}
+
+fn signed_slot(disk: &dyn DiskView, offset: u64) -> Option<SignedSlot> {
+    let bytes = disk.read("signed/last", offset, 68);
+    let (content, crc) = bytes.split_last_chunk::<4>()?;
+    if !content.starts_with(b"GSSIGND2") || crc32c(content) != u32::from_be_bytes(*crc) {
+        return None;
+    }
+
+    let mut fields = Fields(content.get(8..)?.to_vec().into());
+    Some(SignedSlot {
+        sequence: fields.u64()?,
+        index: fields.u64()?,
+        header: fields.array()?,
+    })
 }

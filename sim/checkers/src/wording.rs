@@ -13,9 +13,11 @@ const DIGEST_DIGITS: usize = 12;
 
 /// Puts a number before a phrase whose plurals are marked with `(s)`, `(es)` or `(ies)`, as in `log entr(ies)`.
 pub fn counted(count: u64, phrase: &str) -> String {
-    let endings = [("(s)", "", "s"), ("(es)", "", "es"), ("(ies)", "y", "ies")];
-    let inflect = |text: String, (mark, one, many)| text.replace(mark, if count == 1 { one } else { many });
-    endings.into_iter().fold(format!("{count} {phrase}"), inflect)
+    let mut text = format!("{count} {phrase}");
+    for (mark, singular, plural) in [("(s)", "", "s"), ("(es)", "", "es"), ("(ies)", "y", "ies")] {
+        text = text.replace(mark, if count == 1 { singular } else { plural });
+    }
+    text
 }
 
 /// Lists items as `a, b and c`, or `none`. Of a long list only the start is shown.
@@ -26,10 +28,12 @@ pub fn list<T: Display>(items: impl IntoIterator<Item = T>) -> String {
         .take(MAX_ITEMS)
         .map(|item| item.to_string())
         .collect();
-    match items.count() {
-        0 => {}
-        more => shown.push(format!("{more} more")),
+
+    let more = items.count();
+    if more > 0 {
+        shown.push(format!("{more} more"));
     }
+
     match shown.split_last() {
         None => "none".to_owned(),
         Some((only, [])) => only.clone(),
@@ -40,10 +44,10 @@ pub fn list<T: Display>(items: impl IntoIterator<Item = T>) -> String {
 /// Lists nodes as `n1, n2 and n3`, or `no node`.
 pub fn nodes<'a>(ids: impl IntoIterator<Item = &'a u64>) -> String {
     let names: Vec<String> = ids.into_iter().map(|id| format!("n{id}")).collect();
-    match names.is_empty() {
-        true => "no node".to_owned(),
-        false => list(names),
+    if names.is_empty() {
+        return "no node".to_owned();
     }
+    list(names)
 }
 
 /// Lists the voters of a membership, which has two sets during a change.
@@ -77,44 +81,47 @@ pub fn json(value: &Value) -> String {
 }
 
 /// Describes the first place at which two JSON values differ, and what each has there.
-pub fn difference(first: &Value, second: &Value) -> String {
-    let (mut path, mut pair) = (String::new(), (first, second));
+pub fn difference(mut first: &Value, mut second: &Value) -> String {
+    // Descend into the first field or item that differs, until the two values aren't both objects or both arrays.
+    let mut path = String::new();
     loop {
-        pair = match pair {
+        match (first, second) {
             (Value::Object(a), Value::Object(b)) => {
                 let Some(name) = a.keys().chain(b.keys()).find(|name| a.get(*name) != b.get(*name)) else {
                     break;
                 };
-                path = if path.is_empty() {
-                    name.clone()
-                } else {
-                    format!("{path}.{name}")
-                };
-                (&pair.0[name], &pair.1[name])
+                if !path.is_empty() {
+                    path.push('.');
+                }
+                path.push_str(name);
+                first = &first[name];
+                second = &second[name];
             }
             (Value::Array(a), Value::Array(b)) => {
                 let Some(at) = (0..a.len().max(b.len())).find(|at| a.get(*at) != b.get(*at)) else {
                     break;
                 };
                 path = format!("{path}[{at}]");
-                (&pair.0[at], &pair.1[at])
+                first = &first[at];
+                second = &second[at];
             }
             _ => break,
-        };
-    }
-    let shown = |value: &Value| {
-        if value.is_null() {
-            "absent".to_owned()
-        } else {
-            json(value)
         }
-    };
+    }
+
     let subject = if path.is_empty() { "it" } else { &path };
     format!(
         "{subject} is {} in the first and {} in the second",
-        shown(pair.0),
-        shown(pair.1)
+        json_or_absent(first),
+        json_or_absent(second)
     )
+}
+
+fn json_or_absent(value: &Value) -> String {
+    if value.is_null() {
+        return "absent".to_owned();
+    }
+    json(value)
 }
 
 #[cfg(test)]

@@ -1,8 +1,14 @@
 //! Exactly once: the response to an operation matches the committed log, the log executed it once, and a retry gets the same response.
+//!
+//! All attempts at an operation have one idempotency key, and so one [`nonce`]. The log may contain that nonce several times, but only
+//! its first envelope is executed. A [`FirstAnswer`] is the result of such an execution, so each nonce must have at most one.
 
 use std::collections::BTreeMap;
 
+use serde_json::{Value, json};
+
 use crate::clients::requests;
+use crate::consensus::raft::Finding;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::{Comparison, FirstAnswer};
 use crate::oracle::digest;
@@ -18,21 +24,23 @@ pub fn nonce(key: &str) -> Nonce {
 
 /// Checks that every retry got the same response as the first attempt.
 pub fn repeated(history: &History) -> Vec<(u64, String)> {
-    let differing = history
-        .repeats
-        .iter()
-        .filter(|repeat| repeat.first != repeat.again);
-    differing
-        .map(|repeat| {
-            let [first, again] = [&repeat.first, &repeat.again]
-                .map(|(status, body)| serde_json::json!({"status": status, "body": body}));
-            let (node, key, difference) = (repeat.node, &repeat.key, difference(&first, &again));
-            (
-                repeat.at_ms,
-                format!("n{node} answered a retry of {key} differently from the first attempt: {difference}"),
-            )
-        })
-        .collect()
+    let as_json = |(status, body): &(u16, Value)| json!({"status": status, "body": body});
+
+    let mut violations = Vec::new();
+    for repeat in &history.repeats {
+        if repeat.first == repeat.again {
+            continue;
+        }
+
+        let message = format!(
+            "n{} answered a retry of {} differently from the first attempt: {}",
+            repeat.node,
+            repeat.key,
+            difference(&as_json(&repeat.first), &as_json(&repeat.again))
+        );
+        violations.push((repeat.at_ms, message));
+    }
+    violations
 }
 
 /// Compares each operation's outcome with the log's result for the same nonce.
@@ -41,44 +49,53 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
     for first in &comparison.first_answers {
         by_nonce.entry(first.nonce).or_default().push(first);
     }
+
     let mut violations = Vec::new();
     for operation in history.operations.iter().filter(|operation| operation.keyed) {
-        let first = by_nonce
+        let results = by_nonce
             .get(&nonce(&operation.key))
             .map_or(&[][..], Vec::as_slice);
-        let violation = match (&operation.outcome, first) {
-            (_, [_, _, ..]) => Some(("exactly once", "was executed more than once".to_owned())),
-            (Outcome::Done, []) => Some(("durability", "was acknowledged, but is not in the log".to_owned())),
-            (Outcome::Done, [FirstAnswer { code: Some(_), .. }]) => Some((
-                "exactly once",
-                "was acknowledged, but refused in the log".to_owned(),
-            )),
-            (Outcome::Done, [first]) => mismatch(operation, first).map(|message| ("answers", message)),
-            (Outcome::Refused(..), [FirstAnswer { code: None, .. }]) => {
-                Some(("exactly once", "was refused, but executed in the log".to_owned()))
-            }
-            (Outcome::Refused(_, returned), [FirstAnswer { code: Some(code), .. }]) if returned != code => {
-                Some((
-                    "exactly once",
-                    "was refused with a different code in the log".to_owned(),
-                ))
-            }
-            _ => None,
+        let Some((checker, what)) = contradiction(operation, results) else {
+            continue;
         };
-        if let Some((checker, message)) = violation {
-            let logged = list(
-                first
-                    .iter()
-                    .map(|first| format!("`{}` at entry {}", first.words, first.index)),
-            );
-            let message = format!(
-                "{} ({}) {message}: for the client it was {}; its results in the log: {logged}",
-                operation.key, operation.action, operation.outcome
-            );
-            violations.push((operation.ended.ms, checker, message));
-        }
+
+        let logged = list(
+            results
+                .iter()
+                .map(|result| format!("`{}` at entry {}", result.words, result.index)),
+        );
+        let message = format!(
+            "{} ({}) {what}: for the client it was {}; its results in the log: {logged}",
+            operation.key, operation.action, operation.outcome
+        );
+        violations.push((operation.ended.ms, checker, message));
     }
     violations
+}
+
+/// Describes how an operation's results in the log contradict what its client was told.
+fn contradiction(operation: &Operation, results: &[&FirstAnswer]) -> Option<Finding> {
+    let not_once = |what: &str| Some(("exactly once", what.to_owned()));
+    let result = match results {
+        [] if operation.outcome == Outcome::Done => {
+            return Some(("durability", "was acknowledged, but is not in the log".to_owned()));
+        }
+        // The request was lost, or a node refused it before it reached the log.
+        [] => return None,
+        [result] => result,
+        _ => return not_once("was executed more than once"),
+    };
+
+    let refusal_in_log = result.code.as_ref();
+    match (&operation.outcome, refusal_in_log) {
+        (Outcome::Done, None) => mismatch(operation, result).map(|message| ("answers", message)),
+        (Outcome::Done, Some(_)) => not_once("was acknowledged, but refused in the log"),
+        (Outcome::Refused(..), None) => not_once("was refused, but executed in the log"),
+        (Outcome::Refused(_, returned), Some(logged)) if returned != logged => {
+            not_once("was refused with a different code in the log")
+        }
+        (Outcome::Refused(..), Some(_)) | (Outcome::Unknown, _) => None,
+    }
 }
 
 /// Describes how the request or response of an acknowledged operation differs from the log.
@@ -88,6 +105,7 @@ fn mismatch(operation: &Operation, first: &FirstAnswer) -> Option<String> {
     if !is_signed && let Some(differs) = requests::differs(&operation.body, &first.asked) {
         return Some(format!("was logged as a different action ({differs})"));
     }
+
     let response = operation.told.as_ref()?;
     if response.index.is_some_and(|index| index != first.index) {
         return Some(format!(
@@ -95,12 +113,12 @@ fn mismatch(operation: &Operation, first: &FirstAnswer) -> Option<String> {
             or_none(response.index)
         ));
     }
-    let is_pending = [&response.words, &first.words]
-        .iter()
-        .any(|words| words.starts_with("pending"));
+
+    let is_pending = response.words.starts_with("pending") || first.words.starts_with("pending");
     if response.words != first.words && (is_pending || !is_signed) {
         return Some(format!("was answered with `{}`", response.words));
     }
+
     let settles = operation.settles.len() as u64;
     if !is_signed && response.accepted.is_some_and(|accepted| accepted != settles) {
         return Some(format!(
@@ -108,6 +126,7 @@ fn mismatch(operation: &Operation, first: &FirstAnswer) -> Option<String> {
             or_none(response.accepted)
         ));
     }
+
     let differs = response.differs.as_ref()?;
     Some(format!(
         "got a response that differs from the request ({differs})"

@@ -23,30 +23,24 @@ pub(crate) fn check(
     last_index: u64,
 ) -> (u64, Vec<(u64, String)>) {
     let mut journals: BTreeMap<(&str, u64), Journal<'_>> = BTreeMap::new();
-    let (mut compared, mut violations) = (0, Vec::new());
+    let mut compared = 0;
+    let mut violations = Vec::new();
     for read in reads {
-        let Some(page) = read
-            .journal
-            .as_ref()
-            .filter(|page| page.last_index() <= Some(last_index))
-        else {
+        let Some(page) = &read.journal else {
             continue;
         };
-        let (asset, epoch) = (page.asset.as_str(), page.epoch);
-        let journal = journals.entry((asset, epoch)).or_insert_with(|| {
-            let own = book
-                .booked()
-                .filter(|(_, s)| s.epoch == epoch && (s.from == asset || s.to == asset));
-            own.map(|((index, _), s)| (index, s)).collect()
-        });
+        if page.last_index() > Some(last_index) {
+            continue;
+        }
         compared += 1;
-        let required_index = match read.local {
-            true => 0,
-            false => read
-                .known_index
-                .max(acknowledged_before(operations, read.asked_ms)),
-        };
-        if let Some(defect) = find_defect(page, journal, required_index) {
+
+        let asset = page.asset.as_str();
+        let epoch = page.epoch;
+        let journal = journals
+            .entry((asset, epoch))
+            .or_insert_with(|| final_journal(book, asset, epoch));
+
+        if let Some(defect) = find_defect(page, journal, required_index(read, operations)) {
             let what = format!(
                 "the journal of {asset} in epoch {epoch}, which the program `{}` requested from n{} at {} ms, {defect}",
                 read.program, read.node, read.asked_ms
@@ -57,6 +51,23 @@ pub(crate) fn check(
     (compared, violations)
 }
 
+/// The oracle's journal after the whole log.
+fn final_journal<'a>(book: &'a Book, asset: &str, epoch: u64) -> Journal<'a> {
+    let own = book
+        .booked()
+        .filter(|(_, s)| s.epoch == epoch && (s.from == asset || s.to == asset));
+    own.map(|((index, _), s)| (index, s)).collect()
+}
+
+/// The log index up to which a read must include all statements.
+fn required_index(read: &ProgramRead, operations: &[Operation]) -> u64 {
+    if read.local {
+        return 0;
+    }
+    read.known_index
+        .max(acknowledged_before(operations, read.asked_ms))
+}
+
 /// The highest log index that a built-in client had been told before `at_ms`, or 0.
 fn acknowledged_before(operations: &[Operation], at_ms: u64) -> u64 {
     let earlier = operations.iter().filter(|operation| operation.ended.ms < at_ms);
@@ -64,6 +75,7 @@ fn acknowledged_before(operations: &[Operation], at_ms: u64) -> u64 {
     indexes.max().unwrap_or(0)
 }
 
+/// Checks that a page has the journal's statements in their places, and ends early only before an entry after `required_index`.
 fn find_defect(page: &JournalPage, journal: &[(u64, &Statement)], mut required_index: u64) -> Option<String> {
     let mut expected = journal
         .iter()
@@ -76,6 +88,7 @@ fn find_defect(page: &JournalPage, journal: &[(u64, &Statement)], mut required_i
             _ => return Some(format!("has {actual}, which the log doesn't have in that place")),
         }
     }
+
     let (index, s) = expected.next()?;
     (*index <= required_index)
         .then(|| format!("lacks {s} from entry {index}, which was known to be committed"))

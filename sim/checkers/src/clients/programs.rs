@@ -19,11 +19,21 @@ pub const WRITES: &str = "writes of programs";
 /// How long the nodes surely remember a key: 15 minutes, less a margin for their clocks.
 const REMEMBERED_MS: u64 = 14 * 60_000;
 
-/// A settlement's meter, epoch, label and energy.
-type Value<'a> = (&'a str, u64, &'a str, i64);
+/// A meter value. Settlements that are equal in these fields can't be told apart in the log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Value<'a> {
+    meter: &'a str,
+    epoch: u64,
+    label: &'a str,
+    energy: i64,
+}
 
-/// The requests that contain a value, in order, each with how often it contains it.
-type Requests<'a> = Vec<(&'a ProgramWrite, usize)>;
+/// A request that contains a certain value.
+struct Request<'a> {
+    write: &'a ProgramWrite,
+    /// How often it contains the value.
+    copies: usize,
+}
 
 /// Checks the programs' writes against the results of the log, which is known up to `last_index`.
 pub fn check(
@@ -35,46 +45,90 @@ pub fn check(
     if writes.is_empty() {
         return Vec::new();
     }
-    let accepted = || log.iter().filter(|answer| answer.code.is_none());
-    let indexes: BTreeSet<u64> = accepted().map(|answer| answer.index).collect();
+    let known = || known_writes(history, writes, last_index);
+
+    let mut violations = lost_writes(known(), log);
+
+    let booked = times_booked(log);
+    for (value, requests) in requests_by_value(known()) {
+        let times = booked.get(&value).copied().unwrap_or(0);
+        violations.extend(judge(value, &requests, times));
+    }
+
+    violations.sort_by_key(|(at_ms, ..)| *at_ms);
+    violations
+}
+
+fn accepted(log: &[FirstAnswer]) -> impl Iterator<Item = &FirstAnswer> {
+    log.iter().filter(|answer| answer.code.is_none())
+}
+
+/// Reports the writes that were acknowledged with an index at which the log accepted nothing.
+fn lost_writes<'a>(
+    writes: impl Iterator<Item = &'a ProgramWrite>,
+    log: &[FirstAnswer],
+) -> Vec<(u64, &'static str, String)> {
+    let indexes: BTreeSet<u64> = accepted(log).map(|answer| answer.index).collect();
+
     let mut violations = Vec::new();
-    let mut requests: BTreeMap<Value<'_>, Requests<'_>> = BTreeMap::new();
-    for write in known_writes(history, writes, last_index) {
-        if let (Outcome::Done, Some(index)) = (&write.outcome, write.index)
+    for write in writes {
+        if write.outcome == Outcome::Done
+            && let Some(index) = write.index
             && !indexes.contains(&index)
         {
-            let (action, program) = (&write.action, &write.program);
             let what = format!(
-                "{action} of the program `{program}` was acknowledged with the log index {index}, where the log has no accepted write"
+                "{} of the program `{}` was acknowledged with the log index {index}, where the log has no accepted write",
+                write.action, write.program
             );
             violations.push((write.asked_ms, "durability", what));
         }
-        for s in &write.settles {
-            let sent = requests
-                .entry((&s.meter, s.epoch, &s.label, s.consumption))
-                .or_default();
-            match sent.last_mut() {
-                Some((last, times)) if std::ptr::eq(*last, write) => *times += 1,
-                _ => sent.push((write, 1)),
-            }
-        }
     }
-    let mut booked: BTreeMap<Value<'_>, usize> = BTreeMap::new();
-    for answer in accepted().filter(|answer| !answer.words.starts_with("pending")) {
-        if let Action::Settle { settlements } = &answer.asked {
-            for s in settlements {
-                *booked
-                    .entry((&s.meter, s.epoch, &s.label, s.consumption))
-                    .or_default() += 1;
-            }
-        }
-    }
-    let judged = requests
-        .iter()
-        .filter_map(|(value, sent)| judge(*value, sent, booked.get(value).copied().unwrap_or(0)));
-    violations.extend(judged);
-    violations.sort_by_key(|(at_ms, ..)| *at_ms);
     violations
+}
+
+/// The requests that contain each value, in their order.
+fn requests_by_value<'a>(
+    writes: impl Iterator<Item = &'a ProgramWrite>,
+) -> BTreeMap<Value<'a>, Vec<Request<'a>>> {
+    let mut by_value: BTreeMap<Value<'a>, Vec<Request<'a>>> = BTreeMap::new();
+    for write in writes {
+        for settlement in &write.settles {
+            let value = Value {
+                meter: &settlement.meter,
+                epoch: settlement.epoch,
+                label: &settlement.label,
+                energy: settlement.consumption,
+            };
+
+            let requests = by_value.entry(value).or_default();
+            match requests.last_mut() {
+                Some(last) if std::ptr::eq(last.write, write) => last.copies += 1,
+                _ => requests.push(Request { write, copies: 1 }),
+            }
+        }
+    }
+    by_value
+}
+
+/// How often the log booked each value. An action that still waits for consent has booked nothing.
+fn times_booked(log: &[FirstAnswer]) -> BTreeMap<Value<'_>, usize> {
+    let mut booked = BTreeMap::new();
+    for answer in accepted(log).filter(|answer| !answer.words.starts_with("pending")) {
+        let Action::Settle { settlements } = &answer.asked else {
+            continue;
+        };
+
+        for settlement in settlements {
+            let value = Value {
+                meter: &settlement.meter,
+                epoch: settlement.epoch,
+                label: &settlement.label,
+                energy: settlement.consumption,
+            };
+            *booked.entry(value).or_default() += 1;
+        }
+    }
+    booked
 }
 
 /// The writes that can be compared with the log. If the run ended early, the monitor may not have seen the newest entries.
@@ -89,16 +143,18 @@ fn known_writes<'a>(
 
 /// Records what [`check`] examines.
 pub(crate) fn examined(history: &History, writes: &[ProgramWrite], last_index: u64, evidence: &mut Evidence) {
-    let known = || known_writes(history, writes, last_index);
     if writes.is_empty() {
         return;
     }
+    let known = || known_writes(history, writes, last_index);
+
     let acknowledged = known().filter(|write| write.outcome == Outcome::Done && write.index.is_some());
     evidence.add(
         "durability",
         acknowledged.count() as u64,
         "acknowledged write(s) of programs found in the log",
     );
+
     let settlements = known().map(|write| write.settles.len() as u64).sum();
     evidence.add(
         DOUBLE_BOOKING,
@@ -108,18 +164,25 @@ pub(crate) fn examined(history: &History, writes: &[ProgramWrite], last_index: u
 }
 
 /// Compares how often a value is booked with the requests that contained it.
-fn judge(value: Value<'_>, sent: &Requests<'_>, booked: usize) -> Option<(u64, &'static str, String)> {
-    let (meter, epoch, label, energy) = value;
+fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u64, &'static str, String)> {
+    let Value {
+        meter,
+        epoch,
+        label,
+        energy,
+    } = value;
     let subject = format!("{energy} Wh of {meter} in epoch {epoch} (label {label})");
-    let (first, _) = sent.first()?;
+    let first = requests.first()?.write;
     let program = &first.program;
-    let acknowledged = executions(sent, |outcome| *outcome == Outcome::Done, u64::MAX);
+    let booked_times = times(booked);
+
+    // The lower bound assumes that the nodes never forget a key, and the upper bound that they forget it as early as they may.
+    let acknowledged = executions(requests, |outcome| *outcome == Outcome::Done, u64::MAX);
     let possible = executions(
-        sent,
+        requests,
         |outcome| !matches!(outcome, Outcome::Refused(..)),
         REMEMBERED_MS,
     );
-    let booked_times = times(booked);
     if booked < acknowledged {
         let what = format!(
             "{subject} was acknowledged to the program `{program}` {}, but is booked {booked_times}",
@@ -133,18 +196,9 @@ fn judge(value: Value<'_>, sent: &Requests<'_>, booked: usize) -> Option<(u64, &
         );
         return Some((first.asked_ms, "exactly once", what));
     }
-    // A request is a retry if the same program's previous one with this value wasn't acknowledged.
-    let (mut previous, mut intended, mut retry) = (BTreeMap::<&str, &ProgramWrite>::new(), 0, None);
-    for &(write, count) in sent {
-        match previous.insert(&write.program, write) {
-            Some(before) if before.outcome != Outcome::Done => {
-                let is_new = write.id.is_none() || write.id != before.id;
-                retry = retry.or(is_new.then_some(write));
-            }
-            _ => intended += count,
-        }
-    }
-    let retry = retry.filter(|_| booked > intended)?;
+
+    // The nodes did what they were asked to, but the program may have asked for more than it meant to.
+    let retry = harmful_retry(requests, booked)?;
     let mistake = match retry.id {
         None => "without an Idempotency-Key",
         Some(_) => "with a different Idempotency-Key",
@@ -156,17 +210,40 @@ fn judge(value: Value<'_>, sent: &Requests<'_>, booked: usize) -> Option<(u64, &
     Some((retry.asked_ms, DOUBLE_BOOKING, what))
 }
 
-/// How often the requests with a matching outcome book their value, if an id counts once within `remembered_ms`.
-fn executions(sent: &Requests<'_>, matches: impl Fn(&Outcome) -> bool, remembered_ms: u64) -> usize {
-    let mut first_ms = BTreeMap::new();
-    let mut total = 0;
-    for (write, count) in sent.iter().filter(|(write, _)| matches(&write.outcome)) {
-        let earlier_ms = write.id.and_then(|id| first_ms.get(&id).copied());
-        if earlier_ms.is_none_or(|earlier_ms: u64| write.asked_ms - earlier_ms > remembered_ms) {
-            total += count;
+/// The first retry that the nodes could not recognise as one, if the value is booked more often than the programs intended.
+///
+/// A request is a retry if the same program's previous one with this value wasn't acknowledged.
+fn harmful_retry<'a>(requests: &[Request<'a>], booked: usize) -> Option<&'a ProgramWrite> {
+    let mut previous_by_program: BTreeMap<&str, &ProgramWrite> = BTreeMap::new();
+    let mut intended = 0;
+    let mut unrecognisable = None;
+    for &Request { write, copies } in requests {
+        match previous_by_program.insert(&write.program, write) {
+            Some(previous) if previous.outcome != Outcome::Done => {
+                if write.id.is_none() || write.id != previous.id {
+                    unrecognisable.get_or_insert(write);
+                }
+            }
+            _ => intended += copies,
         }
+    }
+
+    if booked > intended { unrecognisable } else { None }
+}
+
+/// How often the requests with a matching outcome book their value, if an id counts once within `remembered_ms`.
+fn executions(requests: &[Request<'_>], matches: impl Fn(&Outcome) -> bool, remembered_ms: u64) -> usize {
+    let mut first_sent_ms: BTreeMap<_, u64> = BTreeMap::new();
+    let mut total = 0;
+    for Request { write, copies } in requests.iter().filter(|request| matches(&request.write.outcome)) {
+        let earlier_ms = write.id.and_then(|id| first_sent_ms.get(&id).copied());
+        let is_remembered = earlier_ms.is_some_and(|earlier_ms| write.asked_ms - earlier_ms <= remembered_ms);
+        if !is_remembered {
+            total += copies;
+        }
+
         if let Some(id) = write.id {
-            first_ms.entry(id).or_insert(write.asked_ms);
+            first_sent_ms.entry(id).or_insert(write.asked_ms);
         }
     }
     total

@@ -23,6 +23,21 @@ struct Event<'a> {
     operation: Operation<'a>,
 }
 
+/// The position of a write that the journal doesn't have. It orders that write after all others.
+const UNOBSERVED: usize = usize::MAX;
+
+impl<'a> Event<'a> {
+    fn of_read(read: &'a Read, asked: Moment) -> Self {
+        Event {
+            asked,
+            ended: read.answered,
+            from: read.labels.len(),
+            to: read.labels.len(),
+            operation: Operation::Read(read),
+        }
+    }
+}
+
 /// What an [`Event`] stands for, to name it in a message.
 enum Operation<'a> {
     Write(&'a [&'a str]),
@@ -46,13 +61,19 @@ impl fmt::Display for Operation<'_> {
     }
 }
 
+/// The end of a write that was never acknowledged.
 const NEVER: Moment = Moment {
     ms: u64::MAX,
     place: u64::MAX,
 };
 
-/// The request times and the acknowledgement times of identical writes.
-type WriteTimes = (Vec<Moment>, Vec<Moment>);
+/// The times of identical writes.
+#[derive(Default)]
+struct WriteTimes {
+    /// When each was sent, unless it was refused.
+    asked: Vec<Moment>,
+    acknowledged: Vec<Moment>,
+}
 
 #[derive(Default)]
 struct Journal<'a> {
@@ -65,28 +86,47 @@ struct Journal<'a> {
 
 /// Checks every journal for operations that are ordered against real time.
 pub fn check(history: &History) -> Vec<(u64, String)> {
+    let mut violations = Vec::new();
+    for ((asset, epoch), journal) in journals(history) {
+        for (at_ms, message) in journal.check(history) {
+            violations.push((
+                at_ms,
+                format!("in the journal of {asset} in epoch {epoch}, {message}"),
+            ));
+        }
+    }
+    violations
+}
+
+/// Sorts the history's final content, writes and reads by asset and epoch.
+fn journals(history: &History) -> BTreeMap<(&str, u64), Journal<'_>> {
     let mut journals: BTreeMap<(&str, u64), Journal<'_>> = BTreeMap::new();
+
     // The agreement checker ensures that all nodes have the same final state, so one node is enough.
     for ((asset, epoch), shown) in history.shown.values().take(1).flat_map(|shown| &shown.journals) {
         let statements = shown["statements"].as_array().map_or(&[][..], Vec::as_slice);
         let labels = reported(asset, statements).into_iter().map(|(label, _)| label);
         journals.entry((asset, *epoch)).or_default().content = labels.collect();
     }
+
+    // A batch is one write to each journal that it adds to.
     for operation in &history.operations {
         let mut added: BTreeMap<(&str, u64), Vec<&str>> = BTreeMap::new();
         for s in &operation.settles {
             added.entry((&s.meter, s.epoch)).or_default().push(&s.label);
         }
+
         for (key, labels) in added {
-            let (asked, ended) = journals.entry(key).or_default().writes.entry(labels).or_default();
+            let times = journals.entry(key).or_default().writes.entry(labels).or_default();
             match operation.outcome {
                 Outcome::Refused(..) => continue,
-                Outcome::Done => ended.push(operation.ended),
+                Outcome::Done => times.acknowledged.push(operation.ended),
                 Outcome::Unknown => {}
             }
-            asked.push(operation.asked);
+            times.asked.push(operation.asked);
         }
     }
+
     for read in &history.reads {
         let journal = journals.entry((&read.asset, read.epoch)).or_default();
         if history.shown.is_empty() && journal.content.len() < read.labels.len() {
@@ -94,115 +134,138 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         }
         journal.reads.push(read);
     }
-    let violations = journals.into_iter().flat_map(|((asset, epoch), journal)| {
-        let violations = journal.check(history).into_iter();
-        violations.map(move |(at_ms, message)| {
-            (
-                at_ms,
-                format!("in the journal of {asset} in epoch {epoch}, {message}"),
-            )
-        })
-    });
-    violations.collect()
+    journals
 }
 
 impl Journal<'_> {
     fn check(mut self, history: &History) -> Vec<(u64, String)> {
-        let (mut violations, mut events) = (Vec::new(), Vec::new());
-        let (content, boundaries) = (&self.content, &mut BTreeSet::from([0]));
-        for (labels, (asked, ended)) in &mut self.writes {
-            asked.sort_unstable();
-            ended.sort_unstable();
-            let positions = content.windows(labels.len()).enumerate();
-            let mut positions = positions
-                .filter(|(_, window)| **window == labels[..])
-                .map(|(position, _)| position);
-            for (n, asked) in asked.iter().enumerate() {
-                let position = positions.next();
-                boundaries.extend(position.map(|position| position + labels.len()));
-                events.push(Event {
-                    asked: *asked,
-                    ended: ended.get(n).copied().unwrap_or(NEVER),
-                    // A write that was never observed is ordered after all observed ones.
-                    from: position.unwrap_or(usize::MAX),
-                    to: position.unwrap_or(content.len()) + labels.len(),
-                    operation: Operation::Write(labels),
-                });
-            }
+        // Identical writes can't be told apart, so the earliest request and acknowledgement are matched with the first occurrence.
+        for times in self.writes.values_mut() {
+            times.asked.sort_unstable();
+            times.acknowledged.sort_unstable();
         }
-        let mut processes: BTreeMap<_, Vec<Event<'_>>> = BTreeMap::new();
+        let mut events = self.write_events();
+
+        // A batch is atomic, so the journal only ever had the lengths at which a write ends.
+        let observed = events.iter().filter(|write| write.from != UNOBSERVED);
+        let lengths: BTreeSet<usize> = observed.map(|write| write.to).chain([0]).collect();
+
+        let mut violations = Vec::new();
+        let mut reads_by_process: BTreeMap<_, Vec<Event<'_>>> = BTreeMap::new();
         for read in &self.reads {
-            let len = read.labels.len();
-            let is_prefix = content
-                .get(..len)
-                .is_some_and(|prefix| prefix.iter().eq(&read.labels));
-            // A batch is atomic, so a read must end at a write boundary.
-            if !is_prefix || !boundaries.contains(&len) {
-                let (node, labels) = (read.node, list(&read.labels));
+            if !self.starts_with(&read.labels) || !lengths.contains(&read.labels.len()) {
                 let message = format!(
-                    "n{node} returns the values {labels}, which was never its content; in the end it has {}",
-                    list(content)
+                    "n{} returns the values {}, which was never its content; in the end it has {}",
+                    read.node,
+                    list(&read.labels),
+                    list(&self.content)
                 );
                 violations.push((read.answered.ms, message));
                 continue;
             }
-            let event = |asked| Event {
-                asked,
-                ended: read.answered,
-                from: len,
-                to: len,
-                operation: Operation::Read(read),
+
+            // A local read may be stale, so it counts as sent when its ready process started, or else at the start of the run.
+            let asked = if read.local {
+                read.ready_since.unwrap_or_default()
+            } else {
+                read.asked
             };
-            events.push(event(match read.local {
-                true => read.ready_since.unwrap_or_default(),
-                false => read.asked,
-            }));
+            events.push(Event::of_read(read, asked));
+
+            // Among the reads from one process, even a local one counts from when it was sent.
             if let Some(process) = process(history, read) {
-                processes.entry(process).or_default().push(event(read.asked));
+                reads_by_process
+                    .entry(process)
+                    .or_default()
+                    .push(Event::of_read(read, read.asked));
             }
         }
-        let misordered = processes
-            .values()
-            .chain([&events])
-            .filter_map(|events| first_misordered(events));
-        violations.extend(misordered);
+
+        for reads in reads_by_process.values() {
+            violations.extend(first_misordered(reads));
+        }
+        violations.extend(first_misordered(&events));
         violations
+    }
+
+    /// Places each write where the final content has its labels.
+    fn write_events(&self) -> Vec<Event<'_>> {
+        let mut events = Vec::new();
+        for (labels, times) in &self.writes {
+            let windows = self.content.windows(labels.len()).enumerate();
+            let mut positions = windows
+                .filter(|(_, window)| **window == labels[..])
+                .map(|(position, _)| position);
+
+            for (n, asked) in times.asked.iter().enumerate() {
+                let position = positions.next();
+                events.push(Event {
+                    asked: *asked,
+                    ended: times.acknowledged.get(n).copied().unwrap_or(NEVER),
+                    from: position.unwrap_or(UNOBSERVED),
+                    to: position.unwrap_or(self.content.len()) + labels.len(),
+                    operation: Operation::Write(labels),
+                });
+            }
+        }
+        events
+    }
+
+    fn starts_with(&self, labels: &[String]) -> bool {
+        self.content
+            .get(..labels.len())
+            .is_some_and(|prefix| prefix.iter().eq(labels))
     }
 }
 
 /// Finds the first event that is ordered before an event that had already completed when it was invoked.
 fn first_misordered(events: &[Event<'_>]) -> Option<(u64, String)> {
-    let mut asked: Vec<&Event<'_>> = events.iter().collect();
-    let mut answered = asked.clone();
-    asked.sort_by_key(|event| event.asked);
-    answered.sort_by_key(|event| event.ended);
-    let (mut answered, mut last) = (answered.into_iter().peekable(), None::<&Event<'_>>);
-    asked.into_iter().find_map(|event| {
-        while let Some(before) = answered.next_if(|before| before.ended < event.asked) {
-            last = last.filter(|last| last.to >= before.to).or(Some(before));
+    let mut by_start: Vec<&Event<'_>> = events.iter().collect();
+    let mut by_end = by_start.clone();
+    by_start.sort_by_key(|event| event.asked);
+    by_end.sort_by_key(|event| event.ended);
+
+    // Of the events that have ended so far, the one after which the journal is longest.
+    let mut furthest: Option<&Event<'_>> = None;
+    let mut by_end = by_end.into_iter().peekable();
+    for event in by_start {
+        while let Some(ended) = by_end.next_if(|other| other.ended < event.asked) {
+            if furthest.is_none_or(|furthest| furthest.to < ended.to) {
+                furthest = Some(ended);
+            }
         }
-        let missed = last.filter(|last| last.to > event.from)?;
-        let message = format!(
-            "{} is ordered before {} although that had already ended at {} ms",
-            event.operation, missed.operation, missed.ended.ms
-        );
-        let detected = if event.ended == NEVER {
-            event.asked
-        } else {
-            event.ended
-        };
-        Some((detected.ms, message))
-    })
+
+        if let Some(missed) = furthest
+            && missed.to > event.from
+        {
+            let message = format!(
+                "{} is ordered before {} although that had already ended at {} ms",
+                event.operation, missed.operation, missed.ended.ms
+            );
+            let detected = if event.ended == NEVER {
+                event.asked
+            } else {
+                event.ended
+            };
+            return Some((detected.ms, message));
+        }
+    }
+    None
 }
 
 /// Identifies the process that answered, by its node and incarnation. `None` if starts were not recorded, or the node restarted during
 /// the read.
 fn process(history: &History, read: &Read) -> Option<(u64, usize)> {
-    let began = |by: Moment| {
-        let began = history.began.iter();
-        let starts = began.filter(|(node, at_ms)| *node == read.node && *at_ms <= by.ms);
-        starts.count()
+    let starts_until = |moment: Moment| {
+        let starts = history.began.iter();
+        starts
+            .filter(|(node, at_ms)| *node == read.node && *at_ms <= moment.ms)
+            .count()
     };
-    let process = began(read.asked);
-    (process > 0 && process == began(read.answered)).then_some((read.node, process))
+
+    let incarnation = starts_until(read.asked);
+    if incarnation == 0 || incarnation != starts_until(read.answered) {
+        return None;
+    }
+    Some((read.node, incarnation))
 }

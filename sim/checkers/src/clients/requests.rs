@@ -1,9 +1,11 @@
 //! Checks that a logged action matches the HTTP request it came from: no field is lost, swapped or invented.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value, json};
 
 use crate::oracle::digest::hex;
-use crate::oracle::entry::{Action, Settlement};
+use crate::oracle::entry::{Action, Key, Settlement};
 
 /// Describes how a logged action differs from its request. Contracts are compared through their responses instead
 /// ([`crate::history::write_response`]). Actions on nodes are skipped, because the admin signs them directly.
@@ -17,32 +19,27 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             metadata,
             valid_from,
         } => {
-            let mut others = request.as_object().cloned().unwrap_or_default();
-            others.retain(|name, _| {
-                !matches!(name.as_str(), "assetId" | "type" | "balancerule" | "valid_from")
-            });
-            let parsed =
-                |(name, text): (&String, &String)| Some((name.clone(), serde_json::from_str(text).ok()?));
-            let logged: Map<String, Value> = metadata.iter().filter_map(parsed).collect();
-            let sides = |rule: &Value| ["from", "to"].map(|side| rule[side].as_str().map(str::to_owned));
-            let requested = Some(&request["balancerule"]).filter(|rule| !rule.is_null());
-            let same = [
+            let fields = [
                 ("assetId", json!(asset)),
                 ("type", json!(kind)),
                 ("valid_from", json!(valid_from)),
             ];
-            field_mismatch(request, same)
-                .or_else(|| mismatch("balancerule", &requested.map(sides), rule))
-                .or_else(|| mismatch("other fields", &others, &logged))
+            field_mismatch(request, fields)
+                .or_else(|| mismatch("balancerule", &requested_rule(request), rule))
+                .or_else(|| metadata_mismatch(request, metadata))
         }
         Action::SetMeritOrder {
             asset,
             contracts,
             valid_from,
-        } => {
-            let (asset, contracts) = (("assetId", json!(asset)), ("mol", json!(contracts)));
-            field_mismatch(request, [asset, contracts, ("valid_from", json!(valid_from))])
-        }
+        } => field_mismatch(
+            request,
+            [
+                ("assetId", json!(asset)),
+                ("mol", json!(contracts)),
+                ("valid_from", json!(valid_from)),
+            ],
+        ),
         Action::Replace(new) => field_mismatch(
             request,
             [
@@ -74,11 +71,15 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             label,
             rows,
             ..
-        } => {
-            let roster = ("roster", json!(hex(roster)));
-            let (epoch, label) = (("epoch", json!(epoch)), ("label", json!(label)));
-            field_mismatch(request, [roster, epoch, label, ("rows", json!(rows))])
-        }
+        } => field_mismatch(
+            request,
+            [
+                ("roster", json!(hex(roster))),
+                ("epoch", json!(epoch)),
+                ("label", json!(label)),
+                ("rows", json!(rows)),
+            ],
+        ),
         Action::Seal { asset, epoch }
         | Action::Correct { asset, epoch }
         | Action::Approve { asset, epoch } => {
@@ -92,25 +93,8 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             approvals,
             auditors,
         } => {
-            let listed = request["auditors"].as_array().into_iter().flatten();
-            let mut listed: Vec<&str> = listed.filter_map(Value::as_str).collect();
-            listed.sort_unstable();
-            let logged: Vec<String> = auditors.iter().map(|key| hex(key)).collect();
-            // A request without `auditors` means the auditors that the node knows.
-            let same = request["auditors"].is_null() || listed == logged;
-            field_mismatch(
-                request,
-                [("assetId", json!(asset)), ("approvals", json!(approvals))],
-            )
-            .or_else(|| {
-                (!same).then(|| {
-                    format!(
-                        "auditors: the request has {}, the log {}",
-                        json!(listed),
-                        json!(logged)
-                    )
-                })
-            })
+            let fields = [("assetId", json!(asset)), ("approvals", json!(approvals))];
+            field_mismatch(request, fields).or_else(|| auditors_mismatch(request, auditors))
         }
         Action::Batch { items } => {
             let requests = request.as_array().map_or(&[][..], Vec::as_slice);
@@ -137,6 +121,39 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         | Action::Market(_)
         | Action::AdoptRules { .. } => None,
     }
+}
+
+/// The upstreams `from` and `to` of the balancing rule in a request, if it has one.
+fn requested_rule(request: &Value) -> Option<[Option<String>; 2]> {
+    let rule = &request["balancerule"];
+    if rule.is_null() {
+        return None;
+    }
+    Some(["from", "to"].map(|side| rule[side].as_str().map(str::to_owned)))
+}
+
+/// An asset's other fields are logged as its metadata, each as JSON text.
+fn metadata_mismatch(request: &Value, metadata: &BTreeMap<String, String>) -> Option<String> {
+    let mut requested = request.as_object().cloned().unwrap_or_default();
+    requested.retain(|name, _| !matches!(name.as_str(), "assetId" | "type" | "balancerule" | "valid_from"));
+
+    let parsed = |(name, text): (&String, &String)| Some((name.clone(), serde_json::from_str(text).ok()?));
+    let logged: Map<String, Value> = metadata.iter().filter_map(parsed).collect();
+    mismatch("other fields", &requested, &logged)
+}
+
+fn auditors_mismatch(request: &Value, auditors: &[Key]) -> Option<String> {
+    // A request without `auditors` means the auditors that the node knows.
+    if request["auditors"].is_null() {
+        return None;
+    }
+
+    let listed = request["auditors"].as_array().into_iter().flatten();
+    let mut requested: Vec<String> = listed.filter_map(Value::as_str).map(str::to_owned).collect();
+    requested.sort_unstable();
+
+    let logged: Vec<String> = auditors.iter().map(|key| hex(key)).collect();
+    mismatch("auditors", &requested, &logged)
 }
 
 /// The response to a batch doesn't show its contracts, so every field that the request gives is compared here.
@@ -175,24 +192,20 @@ fn flow_mismatch(requests: &[Value], action: &Action) -> Option<String> {
 }
 
 fn settlement_mismatch(request: &Value, settlement: &Settlement) -> Option<String> {
-    let same = [
+    let fields = [
         ("meterId", json!(settlement.meter)),
         ("epoch", json!(settlement.epoch)),
         ("label", json!(settlement.label)),
         ("autoseal", json!(settlement.autoseal)),
     ];
-    let total = !request["drawn"].is_null();
-    let figures = [
-        (
-            if total { "drawn" } else { "consumption" },
-            settlement.consumption,
-        ),
-        ("co2eq", settlement.co2eq),
-    ];
-    let mut figures = figures.into_iter();
-    field_mismatch(request, same).or_else(|| {
-        figures.find_map(|(name, logged)| mismatch(name, &round_figure(&request[name]), &Some(logged)))
-    })
+    let is_total = !request["drawn"].is_null();
+    let energy_field = if is_total { "drawn" } else { "consumption" };
+    let figure_mismatch =
+        |name: &str, logged: i64| mismatch(name, &round_figure(&request[name]), &Some(logged));
+
+    field_mismatch(request, fields)
+        .or_else(|| figure_mismatch(energy_field, settlement.consumption))
+        .or_else(|| figure_mismatch("co2eq", settlement.co2eq))
 }
 
 /// Rounds a figure as the ledger books it: to the nearest integer, with halves away from zero. A missing figure is 0.

@@ -21,25 +21,39 @@ const METER_VALUE_READ_ROLES: &[&str] = &["operator", "reader", "auditor", "mete
 /// The bounds of the commit index over time.
 #[derive(Clone, Debug, Default)]
 pub struct LogGrowth {
-    /// The time of each change in milliseconds, with the new lower and upper bound.
-    steps: Vec<(u64, (u64, u64))>,
+    /// Each change of the bounds, in chronological order.
+    steps: Vec<Step>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Step {
+    at_ms: u64,
+    /// The lower bound: the log is known to be committed up to here.
+    committed: u64,
+    /// The upper bound: no disk has a later entry.
+    written: u64,
 }
 
 impl LogGrowth {
     /// Records the known commit index, and the highest index on any disk. Call it in chronological order.
     pub fn look(&mut self, at_ms: u64, committed: u64, written: u64) {
-        let bounds = (committed, committed.max(written));
-        if self.steps.last().is_none_or(|(_, last)| *last != bounds) {
-            self.steps.push((at_ms, bounds));
+        let written = written.max(committed);
+        let last = self.steps.last();
+        if last.is_none_or(|last| last.committed != committed || last.written != written) {
+            self.steps.push(Step {
+                at_ms,
+                committed,
+                written,
+            });
         }
     }
 
     /// The indexes at which a linearizable request can have taken effect.
     fn between(&self, asked: Moment, answered: Moment) -> RangeInclusive<u64> {
-        let until = |ms: u64| self.steps.iter().take_while(move |(at_ms, _)| *at_ms < ms);
-        let least = until(asked.ms).last().map_or(0, |(_, (committed, _))| *committed);
-        let most = until(answered.ms + 1).map(|(_, (_, written))| *written).max();
-        least..=most.unwrap_or(least)
+        let before = |ms: u64| self.steps.iter().take_while(move |step| step.at_ms < ms);
+        let first = before(asked.ms).last().map_or(0, |step| step.committed);
+        let last = before(answered.ms + 1).map(|step| step.written).max();
+        first..=last.unwrap_or(first)
     }
 }
 
@@ -52,59 +66,73 @@ pub struct Verdict {
     pub seen: BTreeMap<&'static str, u64>,
 }
 
+/// The coverage state that a justified response shows, if any, or the reason why the response is wrong.
+type Judgement = Result<Option<&'static str>, String>;
+
+impl Verdict {
+    fn record(&mut self, at: Moment, judgement: Judgement) {
+        match judgement {
+            Ok(Some(kind)) => *self.seen.entry(kind).or_default() += 1,
+            Ok(None) => {}
+            Err(message) => self.found.push((at.ms, message)),
+        }
+    }
+}
+
 /// The rights and the ledger's time at each log index in a range.
 fn states<S>(comparison: &Comparison<S>, indexes: RangeInclusive<u64>) -> Vec<(&Parties, u64)> {
-    let at = |(index, now): (&u64, &u64)| Some((comparison.rights.range(..=index).next_back()?.1, *now));
+    let at = |(index, now): (&u64, &u64)| {
+        let (_, rights) = comparison.rights.range(..=index).next_back()?;
+        Some((rights, *now))
+    };
     comparison.times.range(indexes).filter_map(at).collect()
 }
 
 /// Judges the signed writes and the private reads of a history.
 pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S>) -> Verdict {
     let mut verdict = Verdict::default();
-    let mut record = |at: Moment, result: Result<Option<&'static str>, String>| match result {
-        Ok(Some(kind)) => *verdict.seen.entry(kind).or_default() += 1,
-        Ok(None) => {}
-        Err(message) => verdict.found.push((at.ms, message)),
-    };
+
     for operation in &history.operations {
-        let signer = operation.body["signer"]
-            .as_str()
-            .and_then(|key| hex::decode(key).ok()?.try_into().ok());
-        if let Some(signer) = signer {
-            let indexes = growth.between(operation.asked, operation.ended);
-            let result = check_write(operation, &signer, &states(comparison, indexes.clone()));
-            let key = &operation.key;
-            record(
-                operation.ended,
-                result.map_err(|message| format!("{key}, {}, {message}", between(&indexes))),
-            );
-        }
+        let Some(signer) = signer(operation) else {
+            continue;
+        };
+        let indexes = growth.between(operation.asked, operation.ended);
+
+        let judgement = check_write(operation, &signer, &states(comparison, indexes.clone()));
+        let with_context = |message| format!("{}, {}, {message}", operation.key, describe_range(&indexes));
+        verdict.record(operation.ended, judgement.map_err(with_context));
     }
+
     for read in &history.private_reads {
         let mut indexes = growth.between(read.asked, read.answered);
         if read.local {
             indexes = 0..=*indexes.end();
         }
-        let result = check_read(read, &states(comparison, indexes.clone()));
-        record(
-            read.answered,
-            result.map_err(|message| {
-                format!(
-                    "{}, {message}: n{} answered {} {} with {} {}",
-                    between(&indexes),
-                    read.node,
-                    read.query.action,
-                    read.query.params,
-                    read.status,
-                    wording::json(&read.query.body)
-                )
-            }),
-        );
+
+        let judgement = check_read(read, &states(comparison, indexes.clone()));
+        let with_context = |message| {
+            format!(
+                "{}, {message}: n{} answered {} {} with {} {}",
+                describe_range(&indexes),
+                read.node,
+                read.query.action,
+                read.query.params,
+                read.status,
+                wording::json(&read.query.body)
+            )
+        };
+        verdict.record(read.answered, judgement.map_err(with_context));
     }
     verdict
 }
 
-fn between(indexes: &RangeInclusive<u64>) -> String {
+/// The key that signed a write, if its client signed it.
+fn signer(operation: &Operation) -> Option<Key> {
+    let key = operation.body["signer"].as_str()?;
+    hex::decode(key).ok()?.try_into().ok()
+}
+
+fn describe_range(indexes: &RangeInclusive<u64>) -> String {
     format!(
         "between the log entries {} and {}",
         indexes.start(),
@@ -112,16 +140,13 @@ fn between(indexes: &RangeInclusive<u64>) -> String {
     )
 }
 
-fn check_write(
-    operation: &Operation,
-    signer: &Key,
-    states: &[(&Parties, u64)],
-) -> Result<Option<&'static str>, String> {
+fn check_write(operation: &Operation, signer: &Key, states: &[(&Parties, u64)]) -> Judgement {
     let at_some_index = |holds: &dyn Fn(&Parties) -> bool| states.iter().any(|(rights, _)| holds(rights));
     let may_meter = |rights: &Parties| {
         let mut values = operation.settles.iter();
         values.all(|value| rights.holds(signer, "metering", &Scope::Asset(value.meter.clone())))
     };
+
     let (is_justified, kind) = match &operation.outcome {
         Outcome::Done if !operation.settles.is_empty() => {
             (at_some_index(&may_meter), "a value booked with its role")
@@ -135,6 +160,7 @@ fn check_write(
                 at_some_index(&|rights| !rights.has_rights(signer)),
                 "a write of an unknown key refused",
             ),
+            // These clients sign correctly.
             "bad_signature" => (false, ""),
             "needs_both_sides" if operation.settles.is_empty() => (
                 at_some_index(&|rights| !rights.holds(signer, "operator", &Scope::All)),
@@ -148,44 +174,62 @@ fn check_write(
         },
         _ => return Ok(None),
     };
-    match is_justified {
-        true => Ok(Some(kind)),
-        false => Err(format!(
+
+    if !is_justified {
+        return Err(format!(
             "was {}, which its signer's rights don't explain",
             operation.outcome
-        )),
+        ));
     }
+    Ok(Some(kind))
 }
 
 /// A requirement: any one of these roles on any one of these scopes.
-type Requirement = (&'static [&'static str], Vec<Scope>);
+struct Requirement {
+    roles: &'static [&'static str],
+    scopes: Vec<Scope>,
+}
 
-/// Returns the roles that a reader needs to send the query, and to see everything in the response.
-fn requirements(read: &PrivateRead) -> Vec<Requirement> {
-    let (params, body) = (&read.query.params, &read.query.body);
-    let asset = |id: &Value| id.as_str().map_or(Scope::All, |id| Scope::Asset(id.to_owned()));
-    let listed = |list: &'_ Value| list.as_array().cloned().unwrap_or_default().into_iter();
-    let asked = vec![asset(&params["assetId"])];
-    let is_own_value = |statement: Value| statement["meter"] == params["assetId"];
-    match read.query.action.as_str() {
-        "asset.find" => listed(body)
-            .map(|found| (METER_VALUE_READ_ROLES, vec![asset(&found["assetId"])]))
-            .collect(),
-        "contract.list" => {
-            let sides = |contract: Value| vec![asset(&contract["assetId"]), asset(&contract["partnerId"])];
-            listed(body)
-                .map(|contract| (FULL_READ_ROLES, sides(contract)))
-                .collect()
-        }
-        "asset.get" => vec![(METER_VALUE_READ_ROLES, asked)],
-        "balancing.journal" if listed(&body["statements"]).all(is_own_value) => {
-            vec![(METER_VALUE_READ_ROLES, asked)]
-        }
-        _ => vec![(FULL_READ_ROLES, asked)],
+impl Requirement {
+    /// The requirement for a role on one of the assets with these ids. An id that is missing stands for all assets.
+    fn on(roles: &'static [&'static str], ids: &[&Value]) -> Self {
+        let scope = |id: &&Value| id.as_str().map_or(Scope::All, |id| Scope::Asset(id.to_owned()));
+        let scopes = ids.iter().map(scope).collect();
+        Requirement { roles, scopes }
+    }
+
+    fn is_met(&self, rights: &Parties, key: &Key) -> bool {
+        let holds = |role: &&str| self.scopes.iter().any(|scope| rights.holds(key, role, scope));
+        self.roles.iter().any(holds)
     }
 }
 
-fn check_read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&'static str>, String> {
+/// Returns the roles that a reader needs to send the query, and to see everything in the response.
+fn requirements(read: &PrivateRead) -> Vec<Requirement> {
+    let body = &read.query.body;
+    let asset = &read.query.params["assetId"];
+    let is_own_value = |statement: &Value| statement["meter"] == *asset;
+
+    match read.query.action.as_str() {
+        "asset.find" => items(body)
+            .map(|found| Requirement::on(METER_VALUE_READ_ROLES, &[&found["assetId"]]))
+            .collect(),
+        "contract.list" => items(body)
+            .map(|contract| Requirement::on(FULL_READ_ROLES, &[&contract["assetId"], &contract["partnerId"]]))
+            .collect(),
+        "asset.get" => vec![Requirement::on(METER_VALUE_READ_ROLES, &[asset])],
+        "balancing.journal" if items(&body["statements"]).all(is_own_value) => {
+            vec![Requirement::on(METER_VALUE_READ_ROLES, &[asset])]
+        }
+        _ => vec![Requirement::on(FULL_READ_ROLES, &[asset])],
+    }
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn check_read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Judgement {
     let code = read.query.body["error"]["code"].as_str().unwrap_or_default();
     let (key, expires_ms) = match (read.credential, read.status, code) {
         (Credential::Token { key, expires_ms }, ..) => (key, expires_ms),
@@ -195,29 +239,26 @@ fn check_read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&
         }
         _ => return Err("a read without a valid token was not refused for that".to_owned()),
     };
+
     let requirements = requirements(read);
-    let has_roles = |rights: &Parties| {
-        let holds = |(roles, scopes): &Requirement| {
-            roles
-                .iter()
-                .any(|role| scopes.iter().any(|scope| rights.holds(&key, role, scope)))
-        };
-        requirements.iter().all(holds)
-    };
+    let has_roles = |rights: &Parties| requirements.iter().all(|required| required.is_met(rights, &key));
     let at_some_index =
         |holds: &dyn Fn(&Parties, u64) -> bool| states.iter().any(|(rights, now)| holds(rights, *now));
-    let (is_justified, kind) = match (read.status, code) {
-        // Only an authorized reader learns that an asset doesn't exist.
-        (200, _) | (404, "unknown_asset") => {
-            let is_allowed = at_some_index(&|rights, now| {
-                now <= expires_ms && rights.has_rights(&key) && has_roles(rights)
-            });
-            return match is_allowed {
-                true if requirements.is_empty() => Ok(None),
-                true => Ok(Some("a read with its role answered")),
-                false => Err("a read was answered without the right to it".to_owned()),
-            };
+
+    // Only an authorized reader learns that an asset doesn't exist, so that counts as an answer.
+    if matches!((read.status, code), (200, _) | (404, "unknown_asset")) {
+        let is_allowed =
+            at_some_index(&|rights, now| now <= expires_ms && rights.has_rights(&key) && has_roles(rights));
+        if !is_allowed {
+            return Err("a read was answered without the right to it".to_owned());
         }
+        if requirements.is_empty() {
+            return Ok(None);
+        }
+        return Ok(Some("a read with its role answered"));
+    }
+
+    let (is_justified, kind) = match (read.status, code) {
         (401, "token_expired") => (
             at_some_index(&|_, now| now > expires_ms),
             "a read with an expired token refused",
@@ -236,8 +277,8 @@ fn check_read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&
         ),
         _ => (false, ""),
     };
-    match is_justified {
-        true => Ok(Some(kind)),
-        false => Err("a read was refused for a reason that doesn't apply".to_owned()),
+    if !is_justified {
+        return Err("a read was refused for a reason that doesn't apply".to_owned());
     }
+    Ok(Some(kind))
 }

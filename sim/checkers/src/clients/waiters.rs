@@ -10,7 +10,14 @@ pub const ANSWERED_WITHIN_MS: u64 = 1_000;
 /// Tracks waiting requests by node, process incarnation and request number.
 #[derive(Clone, Debug, Default)]
 pub struct Waiters {
-    waiting: BTreeMap<(u64, u64, u64), Since>,
+    waiting: BTreeMap<RequestId, Since>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct RequestId {
+    node: u64,
+    incarnation: u64,
+    number: u64,
 }
 
 /// Since when a request's outcome has been available.
@@ -39,9 +46,13 @@ impl Waiters {
     ) -> Option<String> {
         let mut before = std::mem::take(&mut self.waiting);
         let mut violation = None;
-        for (number, known) in waiting {
-            let key = (node, incarnation, *number);
-            let since = match (before.remove(&key), known) {
+        for &(number, has_outcome) in waiting {
+            let id = RequestId {
+                node,
+                incarnation,
+                number,
+            };
+            let since = match (before.remove(&id), has_outcome) {
                 (None, true) => Since::Always,
                 (None | Some(Since::NotYet), false) => Since::NotYet,
                 (Some(Since::NotYet), true) => Since::At(at_ms),
@@ -54,9 +65,11 @@ impl Waiters {
                 }
                 (Some(since), _) => since,
             };
-            self.waiting.insert(key, since);
+            self.waiting.insert(id, since);
         }
-        before.retain(|(owner, _, _), _| *owner != node);
+
+        // This node's other requests have ended. Those of the other nodes stay as they were.
+        before.retain(|id, _| id.node != node);
         self.waiting.append(&mut before);
         violation
     }

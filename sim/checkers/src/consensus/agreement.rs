@@ -1,15 +1,27 @@
-//! Agreement: all healed nodes return the same journals and contracts, and a seal has one digest on every node. [`super::replay`]
-//! checks their states and blocks.
+//! Agreement: a client gets the same results, whichever node it asks.
+//!
+//! The check compares the nodes' API responses with each other, in three ways:
+//!
+//! 1. **Journals.** When the faults have ended and the nodes have caught up, the run reads the same journals from each node, and keeps
+//!    the responses in [`History::shown`]. A journal is the list of one asset's statements in one epoch. Each node must return the same
+//!    JSON as the node with the lowest id. If the read is refused, they must return the same error.
+//! 2. **Contracts.** The run also reads each node's list of contracts then. The lists must be equal, including their order.
+//! 3. **Seal digests.** Throughout the run, clients record the digest of each seal in a response, in [`History::seals`]. All digests of
+//!    the same asset, epoch and version must be equal, whichever node returned them, and whenever it did.
+//!
+//! The run doesn't read the final state of a node that has left the cluster, has halted, or was deliberately damaged. With fewer than
+//! two final states, only the digests are compared.
+//!
+//! Nodes can agree on a wrong result, which this check doesn't notice. [`crate::clients::answers`] compares the journals and contracts
+//! with the oracle, and [`super::replay`] compares the state digests, blocks and seal digests with a replay of the log.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::NO_TIME;
 use crate::history::{History, Shown};
 use crate::wording::{self, difference, short};
-
-/// The time of a violation in the nodes' final states, which no single event caused.
-const NO_TIME: u64 = 0;
 
 /// What one node returned at the end of the run.
 struct FinalState<'a> {
@@ -17,13 +29,15 @@ struct FinalState<'a> {
     shown: &'a Shown,
 }
 
-/// Compares the nodes' final journals and contracts, and the seal digests that clients received.
+/// Compares the nodes' final journals and contracts, and the seal digests that clients received. Returns each violation as a time in
+/// milliseconds and a message.
 pub fn check(history: &History) -> Vec<(u64, String)> {
     let mut violations = differing_final_states(history);
     violations.extend(differing_seals(history));
     violations
 }
 
+/// Compares each node's journals and contracts with those of the node with the lowest id.
 fn differing_final_states(history: &History) -> Vec<(u64, String)> {
     let mut states = history
         .shown
@@ -42,16 +56,17 @@ fn differing_final_states(history: &History) -> Vec<(u64, String)> {
     violations
 }
 
+/// All nodes were asked for the same journals, so those of the reference node are all there are to compare.
 fn differing_journals(reference: &FinalState, other: &FinalState) -> Vec<(u64, String)> {
     let mut violations = Vec::new();
-    for (key, response) in &reference.shown.journals {
-        let expected = content(response);
-        let actual = other.shown.journals.get(key).map(content);
+    for (asset_and_epoch, response) in &reference.shown.journals {
+        let expected = journal_or_error(response);
+        let actual = other.shown.journals.get(asset_and_epoch).map(journal_or_error);
         if actual == Some(expected) {
             continue;
         }
 
-        let (asset, epoch) = key;
+        let (asset, epoch) = asset_and_epoch;
         let message = format!(
             "n{} and n{} return different journals of {asset} in epoch {epoch}: {}",
             reference.node,
@@ -63,8 +78,10 @@ fn differing_journals(reference: &FinalState, other: &FinalState) -> Vec<(u64, S
     violations
 }
 
-/// A journal, or the reason why a node has none. A refusal also has the ledger's time, which may advance between two reads.
-fn content(response: &Value) -> &Value {
+/// The part of a response that must be equal on all nodes: the whole journal, or only the `error` field of a refusal.
+///
+/// The rest of a refusal has the ledger's time, which may advance between the reads from two nodes.
+fn journal_or_error(response: &Value) -> &Value {
     response.get("error").unwrap_or(response)
 }
 
@@ -84,6 +101,8 @@ fn differing_contracts(reference: &FinalState, other: &FinalState) -> Option<(u6
     Some((NO_TIME, message))
 }
 
+/// Compares each seal digest with the first one that a client received for the same asset, epoch and version.
+///
 /// A seal never changes, because a correction makes a new version. So digests from any time of the run are comparable.
 fn differing_seals(history: &History) -> Vec<(u64, String)> {
     let mut violations = Vec::new();

@@ -12,18 +12,30 @@ use crate::history::{History, Moment};
 /// Records the periods in which nodes could not hear from a majority.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Isolation {
+    /// The nodes that are isolated now, and since when, in milliseconds.
     since: BTreeMap<u64, u64>,
-    /// The completed periods of each node, as `(start, end)` in chronological order.
-    periods: BTreeMap<u64, Vec<(u64, u64)>>,
+    /// The completed periods of each node, in chronological order.
+    periods: BTreeMap<u64, Vec<Period>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Period {
+    since_ms: u64,
+    until_ms: u64,
 }
 
 impl Isolation {
     /// Records the nodes that currently can't hear from a majority. Call it on every change, in chronological order.
     pub fn look(&mut self, at_ms: u64, isolated: &BTreeSet<u64>) {
         let ended = self.since.extract_if(.., |node, _| !isolated.contains(node));
-        for (node, since) in ended {
-            self.periods.entry(node).or_default().push((since, at_ms));
+        for (node, since_ms) in ended {
+            let period = Period {
+                since_ms,
+                until_ms: at_ms,
+            };
+            self.periods.entry(node).or_default().push(period);
         }
+
         for node in isolated {
             self.since.entry(*node).or_insert(at_ms);
         }
@@ -41,10 +53,10 @@ impl Isolation {
     }
 
     /// Returns the node's period of isolation that contains both the request and its response, if there is one.
-    fn enclosing_period(&self, node: u64, asked: Moment, answered: Moment) -> Option<(u64, u64)> {
+    fn enclosing_period(&self, node: u64, asked: Moment, answered: Moment) -> Option<Period> {
         // A request in the same millisecond as the partition may have preceded it.
-        let within = |(since, until): &&(u64, u64)| *since < asked.ms && answered.ms < *until;
-        self.periods.get(&node)?.iter().find(within).copied()
+        let mut periods = self.periods.get(&node)?.iter().copied();
+        periods.find(|period| period.since_ms < asked.ms && answered.ms < period.until_ms)
     }
 
     /// Counts the linearizable reads that a node received and refused within one period of isolation.
@@ -59,29 +71,38 @@ impl Isolation {
 
     /// Reports the linearizable reads that a node received and answered within one period of isolation.
     pub fn check(&self, history: &History) -> Vec<(u64, String)> {
-        let linearizable = history.reads.iter().filter(|read| !read.local);
-        let answered = linearizable.filter_map(|read| {
-            let (since, until) = self.enclosing_period(read.node, read.asked, read.answered)?;
+        let mut violations = Vec::new();
+        for read in history.reads.iter().filter(|read| !read.local) {
+            let Some(period) = self.enclosing_period(read.node, read.asked, read.answered) else {
+                continue;
+            };
+
             let message = format!(
-                "n{} was cut off from a majority from {since} to {until} ms, but answered a linearizable read of {} in epoch {}, sent at {} ms",
-                read.node, read.asset, read.epoch, read.asked.ms
+                "n{} was cut off from a majority from {} to {} ms, but answered a linearizable read of {} in epoch {}, sent at {} ms",
+                read.node, period.since_ms, period.until_ms, read.asset, read.epoch, read.asked.ms
             );
-            Some((read.answered.ms, message))
-        });
-        answered.collect()
+            violations.push((read.answered.ms, message));
+        }
+        violations
     }
 
     /// Like [`Isolation::check`], for the reads of users' programs.
     pub(crate) fn check_programs(&self, reads: &[ProgramRead]) -> Vec<(u64, String)> {
-        let answered = reads.iter().filter(|read| !read.local).filter_map(|read| {
-            let (since, until) = self.enclosing_period(read.node, Moment::at(read.asked_ms), Moment::at(read.answered_ms))?;
+        let mut violations = Vec::new();
+        for read in reads.iter().filter(|read| !read.local) {
+            let asked = Moment::at(read.asked_ms);
+            let answered = Moment::at(read.answered_ms);
+            let Some(period) = self.enclosing_period(read.node, asked, answered) else {
+                continue;
+            };
+
             let message = format!(
-                "n{} was cut off from a majority from {since} to {until} ms, but answered {} of the program `{}`, sent at {} ms",
-                read.node, read.action, read.program, read.asked_ms
+                "n{} was cut off from a majority from {} to {} ms, but answered {} of the program `{}`, sent at {} ms",
+                read.node, period.since_ms, period.until_ms, read.action, read.program, read.asked_ms
             );
-            Some((read.answered_ms, message))
-        });
-        answered.collect()
+            violations.push((read.answered_ms, message));
+        }
+        violations
     }
 }
 
@@ -105,7 +126,9 @@ impl IncompatibleNodes {
         committed: u64,
     ) -> (u64, Option<String>) {
         self.written.retain(|node, _| applied.contains_key(node));
-        let (mut missed, mut violation) = (0, None);
+
+        let mut missed = 0;
+        let mut violation = None;
         for (node, applied) in applied {
             let known = *self.written.entry(*node).or_insert(written);
             if *applied > known {

@@ -93,8 +93,11 @@ pub struct Period {
 struct Current {
     situation: Situation,
     since_ms: u64,
+    /// When the situation was last seen.
     seen_ms: u64,
+    /// The leaders, in their order.
     leaders: Vec<u64>,
+    /// When the last write was acknowledged.
     acknowledged_ms: Option<u64>,
     /// Whether a write has failed that was sent long after the last acknowledgement.
     has_stalled: bool,
@@ -105,6 +108,12 @@ struct Current {
     has_certified: bool,
     /// The checkers that have reported a violation.
     reported: BTreeSet<&'static str>,
+}
+
+/// How long a block may be uncertified. The limit that ends later applies.
+struct CertificateLimits {
+    after_change_ms: u64,
+    after_creation_ms: u64,
 }
 
 /// Checks both promises in every situation.
@@ -150,8 +159,10 @@ impl Lasting {
         if write.sent_ms < now.since_ms {
             return;
         }
+
         if write.ending == Ending::Acknowledged {
-            (now.acknowledged_ms, now.has_stalled) = (Some(write.ended_ms), false);
+            now.acknowledged_ms = Some(write.ended_ms);
+            now.has_stalled = false;
             now.failing.clear();
             self.writes_checked += u64::from(is_due && now.situation.promises_writes());
         } else if write.sent_ms >= now.acknowledged_ms.unwrap_or(now.since_ms) + silence_ms {
@@ -164,33 +175,53 @@ impl Lasting {
 
     /// Checks the present period. Call it in chronological order.
     pub fn look(&mut self, sample: Sample) -> Vec<Finding> {
-        let now = &mut self.current;
-        now.seen_ms = sample.at_ms;
-        now.leaders
-            .extend(sample.leader.filter(|leader| now.leaders.last() != Some(leader)));
-        if sample.newest_block > self.newest_block {
-            self.newest_block = sample.newest_block;
-            now.uncertified
-                .extend(sample.newest_block.map(|index| (index, sample.at_ms)));
+        self.current.seen_ms = sample.at_ms;
+        if let Some(leader) = sample.leader
+            && self.current.leaders.last() != Some(&leader)
+        {
+            self.current.leaders.push(leader);
         }
-        let before = now.uncertified.len();
-        now.uncertified.retain(|index, _| Some(*index) > sample.certified);
-        let certified = before - now.uncertified.len();
-        now.has_certified |= certified > 0;
-        if certified > 0 && self.promises_certificates() {
-            self.blocks_checked += certified as u64;
-        }
-        let findings = [
+        self.track_blocks(sample);
+
+        let checks = [
             (WRITES, self.stalled_writes()),
             (CERTIFICATES, self.overdue_certificate()),
             ("liveness", self.cycle()),
         ];
-        let findings = findings
-            .into_iter()
-            .filter_map(|(checker, what)| Some((checker, what?)));
+
+        // Each checker reports at most once in a period.
+        let mut findings = Vec::new();
+        for (checker, violation) in checks {
+            if let Some(message) = violation
+                && self.current.reported.insert(checker)
+            {
+                findings.push((checker, message));
+            }
+        }
         findings
-            .filter(|(checker, _)| self.current.reported.insert(checker))
-            .collect()
+    }
+
+    /// Starts waiting for the certificate of a new block, and stops waiting for those that have one.
+    fn track_blocks(&mut self, sample: Sample) {
+        let now = &mut self.current;
+        if let Some(index) = sample.newest_block
+            && Some(index) > self.newest_block
+        {
+            self.newest_block = Some(index);
+            now.uncertified.insert(index, sample.at_ms);
+        }
+
+        let before = now.uncertified.len();
+        now.uncertified.retain(|index, _| Some(*index) > sample.certified);
+        let certified = before - now.uncertified.len();
+        if certified == 0 {
+            return;
+        }
+
+        now.has_certified = true;
+        if self.promises_certificates() {
+            self.blocks_checked += certified as u64;
+        }
     }
 
     /// The periods so far.
@@ -205,6 +236,7 @@ impl Lasting {
         evidence.add(CERTIFICATES, self.blocks_checked, "block(s) certified in time");
     }
 
+    /// Adapts a time limit to the cluster's timing.
     fn scaled(&self, ms: u64) -> u64 {
         let factor = if self.is_wide_area { WIDE_AREA_FACTOR } else { 1 };
         ms * self.limits_percent.unwrap_or(100 * factor) / 100
@@ -224,15 +256,21 @@ impl Lasting {
         )
     }
 
-    /// How long after the last change, and how long after its creation, a block may be uncertified. The later time applies.
-    fn certificate_limits_ms(&self) -> (u64, u64) {
+    fn certificate_limits(&self) -> CertificateLimits {
         let situation = &self.current.situation;
-        let (change_ms, seal_ms) = match situation.is_transparent() {
-            true => (certificates_ms(situation.voters.len()), SEAL_MS),
-            // Slow disks and retransmissions delay every step, so allow the longest limit for both.
-            false => (certificates_ms(usize::MAX), certificates_ms(usize::MAX)),
-        };
-        (self.scaled(change_ms), self.scaled(seal_ms))
+        if situation.is_transparent() {
+            return CertificateLimits {
+                after_change_ms: self.scaled(certificates_ms(situation.voters.len())),
+                after_creation_ms: self.scaled(SEAL_MS),
+            };
+        }
+
+        // Slow disks and retransmissions delay every step, so allow the longest limit for both.
+        let longest_ms = self.scaled(certificates_ms(usize::MAX));
+        CertificateLimits {
+            after_change_ms: longest_ms,
+            after_creation_ms: longest_ms,
+        }
     }
 
     fn promises_certificates(&self) -> bool {
@@ -250,7 +288,8 @@ impl Lasting {
     /// A node that is closed to clients can't give up on a write, and must not excuse the others.
     fn stalled_writes(&self) -> Option<String> {
         let now = &self.current;
-        let due_ms = now.since_ms + self.write_limits_ms().0;
+        let (change_ms, _) = self.write_limits_ms();
+        let due_ms = now.since_ms + change_ms;
         let has_given_up = |node| now.failing.get(&node).is_some_and(|sent_ms| *sent_ms >= due_ms);
         let is_failing = |node| has_given_up(node) || self.closed_to_clients.contains(&node);
 
@@ -267,9 +306,10 @@ impl Lasting {
     fn overdue_certificate(&self) -> Option<String> {
         let now = &self.current;
         let (index, made_ms) = now.uncertified.first_key_value()?;
-        let (change_ms, seal_ms) = self.certificate_limits_ms();
-        let is_overdue = now.seen_ms >= (now.since_ms + change_ms).max(made_ms + seal_ms);
-        (is_overdue && self.promises_certificates()).then(|| {
+        let limits = self.certificate_limits();
+        let due_ms = (now.since_ms + limits.after_change_ms).max(made_ms + limits.after_creation_ms);
+
+        (now.seen_ms >= due_ms && self.promises_certificates()).then(|| {
             format!(
                 "block {index} was made at {made_ms} ms and is still not certified under the leader {}, although a healthy voter has \
                  had links to a signing quorum since {} ms",
@@ -279,25 +319,39 @@ impl Lasting {
         })
     }
 
+    /// Reports that the present leader has taken over too often, although the nodes could see that nothing changed.
     fn cycle(&self) -> Option<String> {
         let now = &self.current;
-        let (leader, successors) = (now.leaders.last()?, &now.leaders[1..]);
+        if !now.situation.is_transparent() || now.situation.voters.is_empty() {
+            return None;
+        }
+
+        // The first leader of a period may have led before it, which is no takeover.
+        let (_, successors) = now.leaders.split_first()?;
+        let leader = now.leaders.last()?;
         let takeovers = successors.iter().filter(|node| *node == leader).count();
-        (takeovers > MAX_TAKEOVERS && now.situation.is_transparent() && !now.situation.voters.is_empty()).then(|| {
-            format!(
-                "leadership moves in a cycle, although nothing has changed since {} ms: the leaders were {}",
-                now.since_ms,
-                nodes(&now.leaders)
-            )
-        })
+        if takeovers <= MAX_TAKEOVERS {
+            return None;
+        }
+
+        Some(format!(
+            "leadership moves in a cycle, although nothing has changed since {} ms: the leaders were {}",
+            now.since_ms,
+            nodes(&now.leaders)
+        ))
     }
 
+    /// The present period, if it has lasted long enough to be judged.
     fn period(&self) -> Option<Period> {
         let now = &self.current;
-        let (change_ms, seal_ms) = self.certificate_limits_ms();
-        let is_long = now.seen_ms >= now.since_ms + change_ms || !now.reported.is_empty();
-        let is_waiting = |made_ms: &u64| now.seen_ms >= made_ms + seal_ms;
-        (is_long && !now.situation.voters.is_empty()).then(|| Period {
+        let limits = self.certificate_limits();
+        let can_be_judged = now.seen_ms >= now.since_ms + limits.after_change_ms || !now.reported.is_empty();
+        if !can_be_judged || now.situation.voters.is_empty() {
+            return None;
+        }
+
+        let is_overdue = |made_ms: &u64| now.seen_ms >= made_ms + limits.after_creation_ms;
+        Some(Period {
             from_ms: now.since_ms,
             until_ms: now.seen_ms,
             leaders: now.leaders.clone(),
@@ -307,7 +361,7 @@ impl Lasting {
             },
             certificates: Progress {
                 promised: self.promises_certificates(),
-                went_on: now.has_certified && !now.uncertified.values().any(is_waiting),
+                went_on: now.has_certified && !now.uncertified.values().any(is_overdue),
             },
         })
     }

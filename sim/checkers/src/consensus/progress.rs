@@ -1,11 +1,14 @@
 //! Progress: a majority that has been stable for five seconds acknowledges writes, regardless of the other nodes.
+//!
+//! [`Stability`] records such periods, and [`check`] and [`steady`] compare them with the clients' history. The ledger's time must make
+//! progress too, but not too much: [`Pace`] is its lower bound, and [`Ceiling`] its upper bound.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use crate::consensus::recovery::EQUAL_MS;
 use crate::consensus::situation::DEGRADED_WRITES_MS;
-use crate::history::{History, Outcome, Wait};
+use crate::history::{History, Operation, Outcome, Wait};
 use crate::wording::nodes;
 
 /// How long a majority must be stable before it is required to make progress.
@@ -40,12 +43,36 @@ pub fn majority_ms(configs: &[BTreeSet<u64>], clocks: &BTreeMap<u64, u64>) -> u6
     configs.iter().map(time_of).min().unwrap_or(0)
 }
 
+/// What a clock showed, or the ledger's time could have reached, at one moment of the run.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    at_ms: u64,
+    value_ms: u64,
+}
+
+impl Reading {
+    /// The value at a later moment, if it advances with real time.
+    fn extrapolated(&self, now_ms: u64) -> u64 {
+        self.value_ms + (now_ms - self.at_ms)
+    }
+}
+
+/// Removes the readings that are more than `max_age_ms` old. The oldest must be at the front.
+fn drop_expired(readings: &mut VecDeque<Reading>, now_ms: u64, max_age_ms: u64) {
+    while readings
+        .front()
+        .is_some_and(|oldest| oldest.at_ms + max_age_ms < now_ms)
+    {
+        readings.pop_front();
+    }
+}
+
 /// The upper bound of the ledger's time, in milliseconds since the cluster was founded. It is the latest time that the clocks of a
 /// majority of voters have ever reached, so that a minority of fast clocks can't advance the ledger.
 #[derive(Clone, Debug, Default)]
 pub struct Ceiling {
-    /// Per node, the readings that are still valid and that no later reading exceeds, as `(observed at, clock value)`.
-    readings: BTreeMap<u64, VecDeque<(u64, u64)>>,
+    /// Per node, the readings that are still valid and that no later reading exceeds. The first is thus the oldest and the highest.
+    readings: BTreeMap<u64, VecDeque<Reading>>,
     reached_ms: u64,
 }
 
@@ -57,27 +84,25 @@ impl Ceiling {
         clocks: &BTreeMap<u64, u64>,
         views: impl IntoIterator<Item = &'a [BTreeSet<u64>]>,
     ) {
-        let extrapolated = |(then, clock_value): &(u64, u64)| clock_value + (at_ms - then);
-        let mut latest = BTreeMap::new();
-        for (node, clock_ms) in clocks {
+        // After a clock is set back, a leader may still use an earlier reading of it. So each node counts with its highest valid one.
+        let mut highest = BTreeMap::new();
+        for (node, &value_ms) in clocks {
             let readings = self.readings.entry(*node).or_default();
             while readings
                 .back()
-                .is_some_and(|reading| extrapolated(reading) <= *clock_ms)
+                .is_some_and(|reading| reading.extrapolated(at_ms) <= value_ms)
             {
                 readings.pop_back();
             }
-            while readings
-                .front()
-                .is_some_and(|(then, _)| then + READING_VALID_MS < at_ms)
-            {
-                readings.pop_front();
-            }
-            readings.push_back((at_ms, *clock_ms));
-            latest.insert(*node, extrapolated(&readings[0]));
+            drop_expired(readings, at_ms, READING_VALID_MS);
+
+            readings.push_back(Reading { at_ms, value_ms });
+            highest.insert(*node, readings[0].extrapolated(at_ms));
         }
-        let reached = views.into_iter().map(|configs| majority_ms(configs, &latest));
-        self.reached_ms = reached.fold(self.reached_ms, u64::max);
+
+        for configs in views {
+            self.reached_ms = self.reached_ms.max(majority_ms(configs, &highest));
+        }
     }
 
     /// Returns a violation if a node's ledger time exceeds the bound.
@@ -104,14 +129,18 @@ const FRESH_MS: u64 = 500;
 pub struct Pace {
     /// The leader and its term.
     leader: Option<(u64, u64)>,
+    /// When this leader was first observed.
     since_ms: u64,
+    /// When it was last observed.
     observed_ms: u64,
     /// The latest ledger time that was reachable by following those clocks.
     reached_ms: u64,
-    /// Recent observations, as `(observed at, reachable ledger time)`.
-    reachable: VecDeque<(u64, u64)>,
-    /// The ledger's state digest, and when it last changed.
-    state: ([u8; 32], u64),
+    /// The ledger time that was reachable at each recent observation.
+    reachable: VecDeque<Reading>,
+    /// The ledger's state digest.
+    state: [u8; 32],
+    /// When that digest last changed, which shows a write.
+    written_ms: u64,
     /// When a voter's disk was last seen to be slow.
     slow_disk_ms: Option<u64>,
 }
@@ -154,6 +183,7 @@ impl Pace {
             self.leader = None;
             return None;
         };
+
         if self.leader != Some((now.node, now.term)) {
             *self = Pace {
                 leader: Some((now.node, now.term)),
@@ -164,36 +194,43 @@ impl Pace {
                 ..Pace::default()
             };
         }
-        if self.state.0 != now.state {
-            self.state = (now.state, at_ms);
+        if self.state != now.state {
+            self.state = now.state;
+            self.written_ms = at_ms;
         }
-        let fastest = match now.may_jump {
-            true => u64::MAX,
-            false => self.reached_ms + 2 * (at_ms - self.observed_ms),
+        self.follow_clocks(at_ms, &now);
+
+        // A clock that was set back within the permitted lag lowers the bound.
+        let lag_ms = self.max_lag_ms(at_ms);
+        drop_expired(&mut self.reachable, at_ms, lag_ms);
+        let lower_bound = self.reachable.iter().map(|reading| reading.value_ms).min()?;
+
+        let has_led_long_enough = at_ms >= self.since_ms + NEW_LEADER_MS + lag_ms;
+        let has_just_written = at_ms <= self.written_ms + FRESH_MS;
+        if !has_led_long_enough || !has_just_written || now.ledger_ms >= lower_bound {
+            return None;
+        }
+
+        // Start over, so that the same lag isn't reported at every observation.
+        self.leader = None;
+        Some(format!(
+            "n{} has led since {} ms and a majority's clocks read {lower_bound} ms {lag_ms} ms ago, but its ledger time after a write is {} ms",
+            now.node, self.since_ms, now.ledger_ms
+        ))
+    }
+
+    /// Records which ledger time the leader could have reached by now.
+    fn follow_clocks(&mut self, at_ms: u64, now: &Leading) {
+        let fastest = if now.may_jump {
+            u64::MAX
+        } else {
+            self.reached_ms + 2 * (at_ms - self.observed_ms)
         };
         self.observed_ms = at_ms;
         self.reached_ms = now.clock_ms.min(fastest).max(self.reached_ms);
-        self.reachable
-            .push_back((at_ms, now.clock_ms.min(self.reached_ms)));
-        let lag_ms = self.max_lag_ms(at_ms);
-        while self
-            .reachable
-            .front()
-            .is_some_and(|(then, _)| then + lag_ms < at_ms)
-        {
-            self.reachable.pop_front();
-        }
-        // A clock that was set back in the meantime lowers the bound.
-        let lower_bound = self.reachable.iter().map(|(_, ms)| *ms).min()?;
-        let is_applicable =
-            at_ms >= self.since_ms + NEW_LEADER_MS + lag_ms && at_ms <= self.state.1 + FRESH_MS;
-        (is_applicable && now.ledger_ms < lower_bound).then(|| {
-            self.leader = None;
-            format!(
-                "n{} has led since {} ms and a majority's clocks read {lower_bound} ms {lag_ms} ms ago, but its ledger time after a write is {} ms",
-                now.node, self.since_ms, now.ledger_ms
-            )
-        })
+
+        let value_ms = now.clock_ms.min(self.reached_ms);
+        self.reachable.push_back(Reading { at_ms, value_ms });
     }
 }
 
@@ -208,9 +245,26 @@ pub struct Period {
     pub nodes: Vec<u64>,
 }
 
+impl Period {
+    /// From when on the majority must make progress.
+    fn settled_ms(&self) -> u64 {
+        self.since_ms + SETTLED_MS
+    }
+
+    /// Whether the period is long enough for [`check`].
+    fn is_long(&self) -> bool {
+        self.until_ms >= self.settled_ms() + TRIED_MS
+    }
+
+    fn is_settled_at(&self, at_ms: u64) -> bool {
+        (self.settled_ms()..=self.until_ms).contains(&at_ms)
+    }
+}
+
 /// Records the periods in which a majority is connected, unpaused and unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stability {
+    /// The start and the nodes of the period that hasn't ended.
     current: Option<(u64, Vec<u64>)>,
     periods: Vec<Period>,
     /// When a voter's disk was slow. A time that hasn't ended lasts until `u64::MAX`.
@@ -277,81 +331,78 @@ impl Stability {
 
 /// Checks that a write was acknowledged in every sufficiently long stable period in which clients sent writes.
 pub fn check(history: &History, stability: &Stability) -> Vec<(u64, String)> {
-    let writes = || {
-        history
-            .operations
-            .iter()
-            .filter(|operation| !operation.settles.is_empty())
-    };
     let mut violations = Vec::new();
-    for Period {
-        since_ms, until_ms, ..
-    } in stability.periods()
-    {
-        let settled = since_ms + SETTLED_MS;
-        if *until_ms < settled + TRIED_MS {
-            continue;
-        }
-        let within = |at: u64| (settled..=*until_ms).contains(&at);
-        let tried = writes().any(|operation| within(operation.asked.ms) && operation.ended.ms <= *until_ms);
-        let answered =
-            writes().any(|operation| within(operation.ended.ms) && operation.outcome == Outcome::Done);
-        if tried && !answered {
-            violations.push((
-                *until_ms,
-                format!("a majority was stable from {since_ms} to {until_ms} ms, and acknowledged no write"),
-            ));
+    for period in stability.periods().iter().filter(|period| period.is_long()) {
+        let Period {
+            since_ms, until_ms, ..
+        } = *period;
+        let was_tried =
+            writes(history).any(|write| period.is_settled_at(write.asked.ms) && write.ended.ms <= until_ms);
+        let was_acknowledged = acknowledgements_ms(history).any(|at_ms| period.is_settled_at(at_ms));
+
+        if was_tried && !was_acknowledged {
+            let message =
+                format!("a majority was stable from {since_ms} to {until_ms} ms, and acknowledged no write");
+            violations.push((until_ms, message));
         }
     }
     violations
 }
 
+/// The operations that submit settlements.
+fn writes(history: &History) -> impl Iterator<Item = &Operation> {
+    history
+        .operations
+        .iter()
+        .filter(|operation| !operation.settles.is_empty())
+}
+
+/// When each acknowledgement of a write arrived.
+fn acknowledgements_ms(history: &History) -> impl Iterator<Item = u64> {
+    let acknowledged = writes(history).filter(|write| write.outcome == Outcome::Done);
+    acknowledged.map(|write| write.ended.ms)
+}
+
 /// Counts the acknowledged writes in the periods that are long enough for [`check`].
 pub(crate) fn acknowledged(history: &History, stability: &Stability) -> u64 {
-    let is_checked = |at_ms: u64| {
-        stability.periods().iter().any(|period| {
-            let settled = period.since_ms + SETTLED_MS;
-            period.until_ms >= settled + TRIED_MS && (settled..=period.until_ms).contains(&at_ms)
-        })
+    let is_checked = |at_ms: &u64| {
+        let mut periods = stability.periods().iter();
+        periods.any(|period| period.is_long() && period.is_settled_at(*at_ms))
     };
-    let writes = history.operations.iter();
-    let done = writes.filter(|write| !write.settles.is_empty() && write.outcome == Outcome::Done);
-    done.filter(|write| is_checked(write.ended.ms)).count() as u64
+    acknowledgements_ms(history).filter(is_checked).count() as u64
 }
 
 /// Checks that a serving majority keeps acknowledging writes once it has been stable for [`SETTLED_MS`]. Some write must be acknowledged
 /// before clients have waited at its nodes for a total of [`WAITED_MS`], or of [`DEGRADED_WRITES_MS`] while a voter's disk is slow.
 pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
-    let writes = history
-        .operations
-        .iter()
-        .filter(|operation| !operation.settles.is_empty() && operation.outcome == Outcome::Done);
-    let mut acknowledged: Vec<u64> = writes.map(|operation| operation.ended.ms).collect();
+    let mut acknowledged: Vec<u64> = acknowledgements_ms(history).collect();
     acknowledged.sort_unstable();
     let mut waits: Vec<&Wait> = history.waits.iter().collect();
     waits.sort_by_key(|wait| wait.since_ms);
+
     let mut violations = Vec::new();
     for period in serving.periods() {
-        let settled = period.since_ms + SETTLED_MS;
-        let within = acknowledged
-            .iter()
-            .copied()
-            .filter(|at| (settled..period.until_ms).contains(at));
         let is_too_long = |gap: Range<u64>| {
             let waited_ms = |part| waited(&waits, &period.nodes, part);
             let mut quick_parts = serving.with_quick_disks(gap.clone()).into_iter();
             waited_ms(gap) >= DEGRADED_WRITES_MS || quick_parts.any(|part| waited_ms(part) >= WAITED_MS)
         };
-        let mut from = settled;
-        for to in within.chain([period.until_ms]) {
+
+        // The acknowledgements divide the settled part of the period into gaps.
+        let settled = period.settled_ms()..period.until_ms;
+        let within = acknowledged
+            .iter()
+            .copied()
+            .filter(|at_ms| settled.contains(at_ms));
+        let mut from = settled.start;
+        for to in within.chain([settled.end]) {
             if from + WAITED_MS <= to && is_too_long(from..to) {
-                violations.push((
-                    to,
-                    format!(
-                        "{} have been a stable majority since {} ms, but acknowledged no write from {from} to {to} ms",
-                        nodes(&period.nodes), period.since_ms
-                    ),
-                ));
+                let message = format!(
+                    "{} have been a stable majority since {} ms, but acknowledged no write from {from} to {to} ms",
+                    nodes(&period.nodes),
+                    period.since_ms
+                );
+                violations.push((to, message));
             }
             from = to;
         }
@@ -361,15 +412,19 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
 
 /// Returns the time in `within` during which at least one client waited at one of `nodes`. `waits` must be sorted by start time.
 fn waited(waits: &[&Wait], nodes: &[u64], within: Range<u64>) -> u64 {
-    let (mut reached, mut waited) = (within.start, 0);
+    debug_assert!(waits.is_sorted_by_key(|wait| wait.since_ms));
+
+    let mut total_ms = 0;
+    let mut counted_until_ms = within.start;
     for wait in waits.iter().filter(|wait| nodes.contains(&wait.node)) {
-        let (since, until) = (wait.since_ms.max(reached), wait.until_ms.min(within.end));
-        if since < until {
-            waited += until - since;
-            reached = until;
+        let since_ms = wait.since_ms.max(counted_until_ms);
+        let until_ms = wait.until_ms.min(within.end);
+        if since_ms < until_ms {
+            total_ms += until_ms - since_ms;
+            counted_until_ms = until_ms;
         }
     }
-    waited
+    total_ms
 }
 
 #[cfg(test)]

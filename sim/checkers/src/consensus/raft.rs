@@ -2,6 +2,8 @@
 //! lacks a committed entry, and durable state never goes backwards.
 //!
 //! The inputs, in order of occurrence, are the records that become durable on each disk, each node's applied index, and leadership claims.
+//! The checker doesn't take a node's word for what is committed. When a node applies an index, it looks which entry the disks have
+//! there, and whether they are a quorum. All later records must respect that entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +24,7 @@ fn describe((Leader { term, node }, is_elected): Vote) -> String {
 #[derive(Clone, Debug, Default)]
 struct Disk {
     vote: Option<Vote>,
+    /// The commit mark: the last entry that the node has stored as committed.
     committed: Option<LogId>,
     /// The last index that a snapshot covers.
     covered: Option<u64>,
@@ -29,6 +32,13 @@ struct Disk {
 }
 
 impl Disk {
+    fn last_entry(&self) -> Option<LogId> {
+        self.entries.last_key_value().map(|(_, id)| *id)
+    }
+
+    fn last_index(&self) -> Option<u64> {
+        self.last_entry().map(|id| id.index)
+    }
     /// Whether the disk has the entry, either in its log or covered by a snapshot.
     fn holds(&self, id: LogId) -> bool {
         self.covered.is_some_and(|covered| id.index <= covered) || self.entries.get(&id.index) == Some(&id)
@@ -39,6 +49,7 @@ impl Disk {
 #[derive(Clone, Debug)]
 struct KnownEntry {
     payload: Payload,
+    /// The entry that precedes it, once a disk has had both in its log.
     before: Option<LogId>,
     /// The latest membership entry at or before this entry, in the log that contains it.
     membership: Option<LogId>,
@@ -55,7 +66,9 @@ pub struct Raft {
     known: BTreeMap<LogId, KnownEntry>,
     /// The membership entries of all logs, committed or not.
     memberships: BTreeMap<LogId, Vec<BTreeSet<u64>>>,
+    /// The leaders whose claims have been checked.
     leaders: BTreeSet<Leader>,
+    /// The committed entry at each index.
     committed: BTreeMap<u64, LogId>,
     /// The first index that a node applied before the entry was on a quorum of disks.
     first_unbacked: Option<u64>,
@@ -101,7 +114,8 @@ impl Raft {
 
     /// Adds what has been examined so far.
     pub(crate) fn add_evidence(&self, evidence: &mut Evidence) {
-        let (leaders, committed) = (self.leaders.len() as u64, self.committed.len() as u64);
+        let leaders = self.leaders.len() as u64;
+        let committed = self.committed.len() as u64;
         evidence.add("election safety", leaders, "leader(s) with a quorum's votes");
         evidence.add(
             "state machine safety",
@@ -130,26 +144,20 @@ impl Raft {
 
     /// The highest log index on any disk.
     pub fn written_to(&self) -> Option<u64> {
-        let last = |disk: &Disk| {
-            let last = disk.entries.last_key_value().map(|(index, _)| *index);
-            last.max(disk.covered)
-        };
-        self.disks.values().filter_map(last).max()
+        let written_to = |disk: &Disk| disk.last_index().max(disk.covered);
+        self.disks.values().filter_map(written_to).max()
     }
 
     /// The committed log, if all of it is known.
     pub fn committed_log(&self) -> Option<BTreeMap<u64, Payload>> {
-        let dense = self
-            .committed
-            .keys()
-            .zip(0..)
-            .all(|(index, expected)| *index == expected);
-        let log: BTreeMap<u64, Payload> = self
-            .committed
-            .iter()
-            .filter_map(|(i, id)| Some((*i, self.known.get(id)?.payload.clone())))
-            .collect();
-        (dense && log.len() == self.committed.len()).then_some(log)
+        let mut log = BTreeMap::new();
+        for (expected_index, (index, id)) in (0..).zip(&self.committed) {
+            if *index != expected_index {
+                return None;
+            }
+            log.insert(*index, self.known.get(id)?.payload.clone());
+        }
+        Some(log)
     }
 
     /// A record became durable on a node's disk.
@@ -166,12 +174,21 @@ impl Raft {
                     let message = format!("n{node} started a log segment without its {}", describe(before));
                     self.findings.push(("monotonic", message));
                 }
-                vote.iter().for_each(|vote| self.vote(node, *vote));
-                committed.iter().for_each(|mark| self.mark(node, *mark));
-                purged.iter().for_each(|upto| self.purge(node, *upto));
-                committed
-                    .iter()
-                    .for_each(|mark| self.check_mark_is_covered(node, *mark));
+
+                if let Some(vote) = vote {
+                    self.vote(node, *vote);
+                }
+                // The mark comes before the purge, which removes entries that the mark commits.
+                if let Some(mark) = committed {
+                    self.mark(node, *mark);
+                }
+                if let Some(upto) = purged {
+                    self.purge(node, *upto);
+                }
+                // This comes after the purge, which may be the only sign that the disk had the marked entry.
+                if let Some(mark) = committed {
+                    self.check_mark_is_covered(node, *mark);
+                }
             }
             Record::Vote(vote) => self.vote(node, *vote),
             Record::Committed(mark) => {
@@ -187,17 +204,17 @@ impl Raft {
     /// A snapshot that covers the log up to `index` became durable on a node's disk.
     pub fn snapshot(&mut self, node: u64, index: u64) {
         let disk = self.disks.entry(node).or_default();
-        let behind = disk
-            .entries
-            .last_key_value()
-            .is_none_or(|(last, _)| *last < index);
+        let is_ahead_of_log = disk.last_index().is_none_or(|last| last < index);
         disk.covered = disk.covered.max(Some(index));
+
         // In a post-mortem, snapshots are read before the log, so an installed one can't be distinguished from a local one.
-        if !self.is_post_mortem {
-            self.count(match behind {
-                true => "a snapshot installed",
-                false => "a snapshot taken",
-            });
+        if self.is_post_mortem {
+            return;
+        }
+        if is_ahead_of_log {
+            self.count("a snapshot installed");
+        } else {
+            self.count("a snapshot taken");
         }
     }
 
@@ -207,37 +224,14 @@ impl Raft {
             .push(("fail-stop", format!("the log of n{node}: {message}")));
     }
 
-    /// A node reports that it has applied the log up to `index`.
+    /// A node reports that it has applied the log up to `index`. Each of these entries must be on a quorum of disks, and counts as
+    /// committed from now on.
     pub fn applied(&mut self, node: u64, index: u64) {
         let first = self.committed_to().map_or(0, |committed| committed + 1);
         for i in first..=index {
-            let mut holders: BTreeMap<LogId, BTreeSet<u64>> = BTreeMap::new();
-            for (holder, disk) in &self.disks {
-                if let Some(id) = disk.entries.get(&i) {
-                    holders.entry(*id).or_default().insert(*holder);
-                }
-            }
-            let covering = |id: &LogId| -> BTreeSet<u64> {
-                self.disks
-                    .iter()
-                    .filter(|(_, disk)| disk.holds(*id))
-                    .map(|(holder, _)| *holder)
-                    .collect()
-            };
-            // Prefer the entry that a quorum of voters has: as many non-voters may hold an entry of a deposed leader. If excused disks
-            // make that ambiguous, as when each founder has written its own first entry, prefer the entry of the node that applied it.
-            let rank = |id: &LogId| {
-                let stored_on = covering(id);
-                let is_local = stored_on.contains(&node);
-                (
-                    self.is_backed(i, Some(*id), &stored_on),
-                    stored_on.len(),
-                    is_local,
-                )
-            };
-            let best = holders.keys().copied().max_by_key(rank);
-            let stored_on = best.as_ref().map(&covering).unwrap_or_default();
-            if !self.is_backed(i, best, &stored_on) {
+            let entry = self.likeliest_entry(node, i);
+            let stored_on = entry.map(|id| self.holders(id)).unwrap_or_default();
+            if !self.is_backed(i, entry, &stored_on) {
                 let message = format!(
                     "n{node} has applied entry {i}, but no quorum has synced it: it is on the disks of {}",
                     wording::nodes(&stored_on)
@@ -245,20 +239,47 @@ impl Raft {
                 self.findings.push(("durability", message));
                 self.first_unbacked.get_or_insert(i);
             }
-            match best {
-                Some(id) => {
-                    self.committed.insert(i, id);
-                    let excludes_leader = |configs: &Vec<BTreeSet<u64>>| {
-                        !configs.iter().any(|config| config.contains(&id.leader.node))
-                    };
-                    // The first membership entry is written before there is a leader.
-                    if i > 0 && self.memberships.get(&id).is_some_and(excludes_leader) {
-                        self.count("a leader removed while it led");
-                    }
-                }
-                None => return,
+
+            let Some(id) = entry else {
+                return;
+            };
+            self.committed.insert(i, id);
+
+            // The first membership entry is written before there is a leader.
+            if i > 0 && self.removes_its_leader(id) {
+                self.count("a leader removed while it led");
             }
         }
+    }
+
+    /// The entry that `node` has most likely applied at `index`. A node reports only the index, and the disks may differ there.
+    ///
+    /// The entry that a quorum of voters has is preferred: as many non-voters may hold an entry of a deposed leader. If excused disks
+    /// make that ambiguous, as when each founder has written its own first entry, the entry on more disks is, and then the node's own.
+    fn likeliest_entry(&self, node: u64, index: u64) -> Option<LogId> {
+        let stored = self.disks.values().filter_map(|disk| disk.entries.get(&index));
+        let candidates: BTreeSet<LogId> = stored.copied().collect();
+
+        candidates.into_iter().max_by_key(|id| {
+            let stored_on = self.holders(*id);
+            let is_backed = self.is_backed(index, Some(*id), &stored_on);
+            let is_own = stored_on.contains(&node);
+            (is_backed, stored_on.len(), is_own)
+        })
+    }
+
+    /// The nodes whose disks have an entry.
+    fn holders(&self, id: LogId) -> BTreeSet<u64> {
+        let holding = self.disks.iter().filter(|(_, disk)| disk.holds(id));
+        holding.map(|(node, _)| *node).collect()
+    }
+
+    /// Whether this is a membership entry in which the leader that created it is no voter.
+    fn removes_its_leader(&self, id: LogId) -> bool {
+        let Some(configs) = self.memberships.get(&id) else {
+            return false;
+        };
+        !configs.iter().any(|config| config.contains(&id.leader.node))
     }
 
     /// A node claims to be the leader of a term. A quorum must have durably voted for it, or for a later leader.
@@ -268,19 +289,18 @@ impl Raft {
             return;
         }
         self.count("a leader elected");
+
         let voters: BTreeSet<u64> = self
             .disks
             .iter()
             .filter(|(_, disk)| disk.vote.is_some_and(|(voted, _)| voted >= leader))
             .map(|(voter, _)| *voter)
             .collect();
-        let last = self
-            .disks
-            .get(&node)
-            .and_then(|disk| disk.entries.last_key_value())
-            .map(|(index, id)| (*index, *id));
-        let (index, last) = last.unzip();
-        if !self.is_quorum(index.unwrap_or(0), last, &voters) {
+
+        // A candidate counts its votes by the membership at the end of its own log.
+        let last = self.disks.get(&node).and_then(Disk::last_entry);
+        let last_index = last.map_or(0, |id| id.index);
+        if !self.is_quorum(last_index, last, &voters) {
             let message = format!(
                 "n{node} leads term {term}, but no quorum has stored a vote for it: the votes are on the disks of {}",
                 wording::nodes(&voters)
@@ -292,12 +312,7 @@ impl Raft {
     /// Finishes a post-mortem, after all disks have been read: every entry that any disk marks as committed must be on a quorum.
     pub fn end(&mut self) {
         for (index, id) in &self.committed {
-            let stored_on: BTreeSet<u64> = self
-                .disks
-                .iter()
-                .filter(|(_, disk)| disk.holds(*id))
-                .map(|(holder, _)| *holder)
-                .collect();
+            let stored_on = self.holders(*id);
             if !self.is_quorum(*index, Some(*id), &stored_on) {
                 let message = format!(
                     "{id} is committed, but in the end no quorum has it: it is on the disks of {}",
@@ -314,14 +329,16 @@ impl Raft {
 
     /// Whether `nodes` are a quorum of the membership in force at `index` in the log that contains `entry`, or of a later membership.
     fn is_quorum(&self, index: u64, entry: Option<LogId>, nodes: &BTreeSet<u64>) -> bool {
-        let before = self.in_force(index, entry);
-        let later = self.memberships.iter().filter(|(id, _)| id.index > index);
         // A quorum is undefined before the first membership entry.
-        before.is_none()
-            || before
-                .into_iter()
-                .chain(later)
-                .any(|(_, configs)| self.is_majority(configs, nodes))
+        let Some((_, in_force)) = self.in_force(index, entry) else {
+            return true;
+        };
+        if self.is_majority(in_force, nodes) {
+            return true;
+        }
+
+        let mut later = self.memberships.iter().filter(|(id, _)| id.index > index);
+        later.any(|(_, configs)| self.is_majority(configs, nodes))
     }
 
     /// Whether the disks of `nodes` suffice to commit an entry.
@@ -330,13 +347,21 @@ impl Raft {
     /// is on any disk. No node without the entry can be elected then, because a candidate that is still in the joint configuration needs
     /// a majority of both voter sets.
     fn is_backed(&self, index: u64, entry: Option<LogId>, nodes: &BTreeSet<u64>) -> bool {
-        let before = self.in_force(index, entry);
-        let joint = before.filter(|(id, _)| self.committed.get(&id.index) == Some(id));
-        let next = joint.and_then(|(_, configs)| configs.last());
-        self.is_quorum(index, entry, nodes)
-            || next.is_some_and(|next| self.is_majority(std::slice::from_ref(next), nodes))
+        if self.is_quorum(index, entry, nodes) {
+            return true;
+        }
+
+        let Some((membership, configs)) = self.in_force(index, entry) else {
+            return false;
+        };
+        let Some(new_voters) = configs.last() else {
+            return false;
+        };
+        let is_committed = self.committed.get(&membership.index) == Some(membership);
+        is_committed && self.is_majority(std::slice::from_ref(new_voters), nodes)
     }
 
+    /// Whether `nodes`, together with the excused nodes, are more than half of each voter set.
     fn is_majority(&self, configs: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
         let counts = |node: &&u64| nodes.contains(node) || self.excused.contains(node);
         configs
@@ -372,6 +397,7 @@ impl Raft {
         disk.vote = Some(vote);
     }
 
+    /// A node stored a commit mark. It must not go back, nor contradict what is known to be committed.
     fn mark(&mut self, node: u64, mark: LogId) {
         let disk = self.disks.entry(node).or_default();
         if let Some(before) = disk.committed.filter(|before| before.index > mark.index) {
@@ -380,7 +406,10 @@ impl Raft {
                 format!("the commit mark of n{node} went from {before} back to {mark}"),
             ));
         }
-        let first = disk.committed.replace(mark).map_or(0, |before| before.index + 1);
+
+        let first = disk.committed.map_or(0, |before| before.index + 1);
+        disk.committed = Some(mark);
+
         // The mark also commits all earlier entries on the same disk.
         let entries = disk.entries.range(first.min(mark.index)..mark.index);
         let claimed: Vec<LogId> = entries.map(|(_, id)| *id).chain([mark]).collect();
@@ -401,7 +430,7 @@ impl Raft {
     /// Checks that a disk already has the entries that it marks as committed. A crash could otherwise leave a mark without its entries.
     fn check_mark_is_covered(&mut self, node: u64, mark: LogId) {
         let disk = self.disks.entry(node).or_default();
-        let last = disk.entries.last_key_value().map(|(index, _)| *index);
+        let last = disk.last_index();
         if last.max(disk.covered) < Some(mark.index) {
             let message = format!(
                 "n{node} marks {mark} as committed, but the last entry on its disk is {}",
@@ -411,6 +440,7 @@ impl Raft {
         }
     }
 
+    /// A node deleted the start of its log. A snapshot on its disk must cover those entries.
     fn purge(&mut self, node: u64, upto: LogId) {
         let disk = self.disks.entry(node).or_default();
         let removes_entries = disk
@@ -425,29 +455,37 @@ impl Raft {
         if removes_entries {
             *self.seen.entry("a log purged").or_default() += 1;
         }
+
         disk.covered = disk.covered.max(Some(upto.index));
         disk.entries = disk.entries.split_off(&(upto.index + 1));
     }
 
     fn append(&mut self, node: u64, id: LogId, payload: &Payload) {
         let disk = self.disks.entry(node).or_default();
-        let before = disk.entries.last_key_value().map(|(_, id)| *id);
-        match before {
-            Some(last) if last.index + 1 != id.index => {
-                self.findings.push((
-                    "log matching",
-                    format!("on the disk of n{node}, {id} follows {last}"),
-                ));
-            }
-            Some(last) if last.leader > id.leader => {
-                self.findings.push((
-                    "log matching",
-                    format!("on the disk of n{node}, {id} follows the newer {last}"),
-                ));
-            }
-            _ => {}
-        }
+        let before = disk.last_entry();
         disk.entries.insert(id.index, id);
+
+        if let Some(before) = before {
+            self.check_follows(node, id, before);
+        }
+        self.check_matches_other_copies(node, id, payload, before);
+        self.check_leader_completeness(node, id);
+    }
+
+    /// Checks that a log has no gap, and that its leaders never get older.
+    fn check_follows(&mut self, node: u64, id: LogId, before: LogId) {
+        if before.index + 1 != id.index {
+            let message = format!("on the disk of n{node}, {id} follows {before}");
+            self.findings.push(("log matching", message));
+        } else if before.leader > id.leader {
+            let message = format!("on the disk of n{node}, {id} follows the newer {before}");
+            self.findings.push(("log matching", message));
+        }
+    }
+
+    /// Remembers an entry, and checks log matching: entries with the same id have the same payload and the same predecessor. By
+    /// induction, two logs that share an entry are then equal up to it.
+    fn check_matches_other_copies(&mut self, node: u64, id: LogId, payload: &Payload, before: Option<LogId>) {
         let membership = match payload {
             Payload::Membership(configs) => {
                 self.memberships.insert(id, configs.clone());
@@ -455,41 +493,31 @@ impl Raft {
             }
             _ => before.and_then(|before| self.known.get(&before)?.membership),
         };
-        match self.known.get_mut(&id) {
-            None => {
-                let payload = payload.clone();
-                self.known.insert(
-                    id,
-                    KnownEntry {
-                        payload,
-                        before,
-                        membership,
-                    },
-                );
-            }
-            Some(known) if known.payload != *payload => {
-                self.findings.push((
-                    "log matching",
-                    format!("n{node} has a different command for {id} than was seen before"),
-                ));
-            }
-            Some(known) if before.is_some() && known.before.is_some() && known.before != before => {
-                let expected = known.before;
-                self.findings.push((
-                    "log matching",
-                    format!(
-                        "the entry before {id} is {}, but on n{node} it is {}",
-                        or_none(expected),
-                        or_none(before)
-                    ),
-                ));
-            }
-            Some(known) => {
-                known.before = known.before.or(before);
-                known.membership = known.membership.or(membership);
-            }
+
+        let Some(known) = self.known.get_mut(&id) else {
+            let entry = KnownEntry {
+                payload: payload.clone(),
+                before,
+                membership,
+            };
+            self.known.insert(id, entry);
+            return;
+        };
+
+        if known.payload != *payload {
+            let message = format!("n{node} has a different command for {id} than was seen before");
+            self.findings.push(("log matching", message));
+        } else if let Some(actual) = before
+            && let Some(expected) = known.before
+            && actual != expected
+        {
+            let message = format!("the entry before {id} is {expected}, but on n{node} it is {actual}");
+            self.findings.push(("log matching", message));
+        } else {
+            // The first copy may have followed a snapshot, which doesn't show these two.
+            known.before = known.before.or(before);
+            known.membership = known.membership.or(membership);
         }
-        self.check_leader_completeness(node, id);
     }
 
     /// Checks leader completeness: a node that appends an entry of a newer leader must have everything committed under older leaders.
@@ -502,60 +530,59 @@ impl Raft {
             return;
         }
         self.new_leader_entries += 1;
-        let lacks = id.index <= index || !self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
-        if lacks {
+
+        let replaces_committed = id.index <= index;
+        let has_committed = self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
+        if replaces_committed || !has_committed {
             let message = format!("n{node} appends {id}, but lacks the earlier committed {committed}");
             self.findings.push(("leader completeness", message));
         }
     }
 
+    /// A node deleted the entries after `last`, or all of them.
     fn truncate(&mut self, node: u64, last: Option<LogId>) {
         let disk = self.disks.entry(node).or_default();
         let removed = disk.entries.split_off(&last.map_or(0, |last| last.index + 1));
         let mark = disk.committed;
-        // In a post-mortem, a truncated entry may have been committed only later, so only the disk's own commit mark counts. During a
-        // run, a node that receives a snapshot first truncates everything after its commit mark, which may include entries that were
-        // committed without its knowledge. That is safe as long as a quorum still has them.
-        let needed = |index: u64, id: LogId| {
-            let stored_on = self.disks.iter().filter(|(_, disk)| disk.holds(id));
-            let stored_on: BTreeSet<u64> = stored_on.map(|(holder, _)| *holder).collect();
-            self.committed.get(&index) == Some(&id) && !self.is_backed(index, Some(id), &stored_on)
-        };
-        let committed = |(index, id): &(&u64, &LogId)| {
-            mark.is_some_and(|mark| **index <= mark.index) || !self.is_post_mortem && needed(**index, **id)
-        };
-        if let Some((_, id)) = removed.iter().find(committed) {
+        let new_last = disk.last_entry();
+
+        if let Some(id) = removed.values().find(|id| self.had_to_keep(**id, mark)) {
             let message = format!("n{node} drops {id}, which is committed");
             self.findings.push(("state machine safety", message));
         }
-        let commands = removed
-            .values()
-            .filter(|id| {
-                matches!(
-                    self.known.get(id),
-                    Some(KnownEntry {
-                        payload: Payload::App(_),
-                        ..
-                    })
-                )
-            })
-            .count();
-        if commands > 0 {
-            *self
-                .seen
-                .entry("a leader changed with a batch in flight")
-                .or_default() += 1;
+
+        if removed.values().any(|id| self.is_command(id)) {
+            self.count("a leader changed with a batch in flight");
         }
-        let disk = self.disks.entry(node).or_default();
-        if disk.entries.last_key_value().map(|(_, id)| *id) != last
-            && last.is_some()
-            && !disk.entries.is_empty()
+
+        if let Some(last) = last
+            && new_last.is_some_and(|new_last| new_last != last)
         {
-            let message = format!(
-                "n{node} truncates its log after {}, which it does not have",
-                or_none(last)
-            );
+            let message = format!("n{node} truncates its log after {last}, which it does not have");
             self.findings.push(("log matching", message));
         }
+    }
+
+    /// Whether a node with this commit mark was wrong to truncate an entry. Call it once the entry is gone from its disk.
+    fn had_to_keep(&self, id: LogId, mark: Option<LogId>) -> bool {
+        if mark.is_some_and(|mark| id.index <= mark.index) {
+            return true;
+        }
+
+        // In a post-mortem, a truncated entry may have been committed only later, so only the disk's own commit mark counts.
+        if self.is_post_mortem {
+            return false;
+        }
+
+        // A node that receives a snapshot first truncates everything after its commit mark, which may include entries that were
+        // committed without its knowledge. That is safe as long as a quorum still has them.
+        let is_committed = self.committed.get(&id.index) == Some(&id);
+        is_committed && !self.is_backed(id.index, Some(id), &self.holders(id))
+    }
+
+    fn is_command(&self, id: &LogId) -> bool {
+        self.known
+            .get(id)
+            .is_some_and(|entry| matches!(entry.payload, Payload::App(_)))
     }
 }

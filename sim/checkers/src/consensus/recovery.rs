@@ -1,11 +1,11 @@
 //! Recovery: once faults have ended and all nodes run, there is a leader within 3 s, all nodes converge within 15 s, and
 //! every earlier block is certified on every node within 20 s.
 
-use crate::wording::{self, or_none, short};
 use std::collections::BTreeMap;
 
 use super::raft::Finding;
 use crate::oracle::digest::hex;
+use crate::wording::{self, or_none, short};
 
 /// The deadline for all nodes to follow the same leader.
 pub const LEADER_MS: u64 = 3_000;
@@ -34,11 +34,12 @@ pub struct View {
 /// Checks that a cluster recovers within the deadlines.
 #[derive(Clone, Debug, Default)]
 pub struct Recovery {
+    /// When the faults ended. `None` while they last.
     healed_at_ms: Option<u64>,
     /// The newest block on any node when the faults ended.
     target: Option<u64>,
-    met: [bool; 3],
-    reported: [bool; 3],
+    /// In the order of [`Goal::ALL`].
+    goals: [GoalStatus; 3],
     /// How many earlier recoveries were completed.
     completed: u64,
 }
@@ -46,7 +47,7 @@ pub struct Recovery {
 impl Recovery {
     /// How often the cluster has recovered completely.
     pub(crate) fn completed(&self) -> u64 {
-        self.completed + u64::from(self.met == [true; 3])
+        self.completed + u64::from(self.goals.iter().all(|status| status.was_met))
     }
 
     /// Checks the status of all nodes. Pass `None` while faults last or a node is not running; that resets the deadlines.
@@ -58,39 +59,97 @@ impl Recovery {
             };
             return Vec::new();
         };
-        let newest = nodes.values().filter_map(|view| view.newest_block).max();
+
         if self.healed_at_ms.is_none() {
             self.healed_at_ms = Some(at_ms);
-            self.target = newest;
+            self.target = nodes.values().filter_map(|view| view.newest_block).max();
         }
         let elapsed_ms = at_ms - self.healed_at_ms.unwrap_or(at_ms);
+
+        let mut violations = Vec::new();
+        for (goal, status) in Goal::ALL.into_iter().zip(&mut self.goals) {
+            status.was_met |= goal.is_met(nodes, self.target);
+            if status.was_met || status.was_reported || elapsed_ms <= goal.deadline_ms() {
+                continue;
+            }
+
+            status.was_reported = true;
+            let message = format!(
+                "{} s after the faults, with a majority up, {}: {}",
+                goal.deadline_ms() / 1_000,
+                goal.failure(),
+                describe_nodes(nodes, goal)
+            );
+            violations.push(("recovery", message));
+        }
+        violations
+    }
+}
+
+/// What the cluster must reach once after the faults. It needn't hold later, because clients go on writing.
+#[derive(Clone, Copy)]
+enum Goal {
+    OneLeader,
+    EqualStates,
+    Certified,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct GoalStatus {
+    was_met: bool,
+    /// Whether its missed deadline has been reported.
+    was_reported: bool,
+}
+
+impl Goal {
+    const ALL: [Goal; 3] = [Goal::OneLeader, Goal::EqualStates, Goal::Certified];
+
+    fn deadline_ms(self) -> u64 {
+        match self {
+            Goal::OneLeader => LEADER_MS,
+            Goal::EqualStates => EQUAL_MS,
+            Goal::Certified => CERTIFIED_MS,
+        }
+    }
+
+    /// Whether the nodes meet the goal now. `target` is the block that must be certified.
+    fn is_met(self, nodes: &BTreeMap<u64, View>, target: Option<u64>) -> bool {
+        let first = nodes.values().next();
         let mut views = nodes.values();
-        let first = views.next();
-        let same = |agree: fn(&View, &View) -> bool| {
-            first.is_some_and(|first| nodes.values().all(|view| agree(first, view)))
-        };
-        let conditions = [
-            same(|a, b| a.leader.is_some() && (a.leader, a.term) == (b.leader, b.term)),
-            same(|a, b| a.applied.is_some() && (a.applied, a.state) == (b.applied, b.state)),
-            nodes.values().all(|view| view.certified >= self.target),
-        ];
-        let bounds: [(u64, &str, Describe); 3] = [
-            (
-                LEADER_MS,
-                "the nodes don't follow one leader",
-                |view| match view.leader {
-                    Some(leader) => format!("the leader is n{leader} in term {}", view.term),
-                    None => format!("there is no leader in term {}", view.term),
-                },
-            ),
-            (EQUAL_MS, "the nodes have not converged", |view| {
-                format!(
-                    "the state is {} at entry {}",
-                    short(&hex(&view.state)),
-                    or_none(view.applied)
-                )
+        match self {
+            Goal::OneLeader => first.is_some_and(|first| {
+                first.leader.is_some()
+                    && views.all(|view| view.leader == first.leader && view.term == first.term)
             }),
-            (CERTIFIED_MS, "not every earlier block is certified", |view| {
+            Goal::EqualStates => first.is_some_and(|first| {
+                first.applied.is_some()
+                    && views.all(|view| view.applied == first.applied && view.state == first.state)
+            }),
+            Goal::Certified => views.all(|view| view.certified >= target),
+        }
+    }
+
+    fn failure(self) -> &'static str {
+        match self {
+            Goal::OneLeader => "the nodes don't follow one leader",
+            Goal::EqualStates => "the nodes have not converged",
+            Goal::Certified => "not every earlier block is certified",
+        }
+    }
+
+    /// Describes the part of a node's status that the goal is about.
+    fn describe(self, view: &View) -> String {
+        match self {
+            Goal::OneLeader => match view.leader {
+                Some(leader) => format!("the leader is n{leader} in term {}", view.term),
+                None => format!("there is no leader in term {}", view.term),
+            },
+            Goal::EqualStates => format!(
+                "the state is {} at entry {}",
+                short(&hex(&view.state)),
+                or_none(view.applied)
+            ),
+            Goal::Certified => {
                 let newest = or_none(view.newest_block);
                 match view.certified {
                     Some(certified) => {
@@ -98,33 +157,18 @@ impl Recovery {
                     }
                     None => format!("nothing is certified, and the newest is block {newest}"),
                 }
-            }),
-        ];
-        let mut violations = Vec::new();
-        for (i, (bound, message, describe)) in bounds.into_iter().enumerate() {
-            self.met[i] |= conditions[i];
-            if !self.met[i] && !self.reported[i] && elapsed_ms > bound {
-                self.reported[i] = true;
-                let (seconds, views) = (bound / 1_000, grouped(nodes, describe));
-                violations.push((
-                    "recovery",
-                    format!("{seconds} s after the faults, with a majority up, {message}: {views}"),
-                ));
             }
         }
-        violations
     }
 }
 
-/// Describes the part of a node's status that one deadline is about.
-type Describe = fn(&View) -> String;
-
 /// Describes all nodes, those with the same description together.
-fn grouped(nodes: &BTreeMap<u64, View>, describe: Describe) -> String {
+fn describe_nodes(nodes: &BTreeMap<u64, View>, goal: Goal) -> String {
     let mut groups: BTreeMap<String, Vec<u64>> = BTreeMap::new();
     for (node, view) in nodes {
-        groups.entry(describe(view)).or_default().push(*node);
+        groups.entry(goal.describe(view)).or_default().push(*node);
     }
+
     let groups = groups
         .iter()
         .map(|(text, nodes)| format!("on {}, {text}", wording::nodes(nodes)));

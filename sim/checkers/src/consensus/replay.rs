@@ -1,12 +1,17 @@
 //! Replay: applying the committed log to a fresh ledger gives every node's state. So does any snapshot plus the rest of the log,
-//! including the nonce table.
+//! including the stored outcomes by which the ledger recognises a retry.
+//!
+//! Restoring a snapshot is costly, so only these are restored: each node's newest, a sample of the others, and all whose bytes differ
+//! from the replayed ledger's. Only each node's newest then applies the rest of the log.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use serde_json::Value;
 
-use crate::history::History;
+use crate::history::{History, SealSeen, Shown};
+use crate::oracle::book::Book;
 use crate::oracle::comparison::{Comparison, Payload};
 use crate::oracle::digest::hex;
 use crate::oracle::subject::{Applied, Subject};
@@ -30,39 +35,47 @@ pub fn memberships(
     log: &BTreeMap<u64, Payload>,
     snapshots: &BTreeMap<(u64, u64), Membership>,
 ) -> Vec<String> {
-    let membership_at = |index: u64| {
-        log.range(..=index).rev().find_map(|(at, payload)| match payload {
-            Payload::Membership(configs) => Some((Some(*at), configs.clone())),
-            _ => None,
-        })
-    };
-    let describe = |membership: &Membership| match membership {
+    let mut violations = Vec::new();
+    for ((node, index), stored) in snapshots {
+        if !log.contains_key(index) {
+            continue;
+        }
+
+        let logged = membership_at(log, *index).map(|(at, configs)| (Some(at), configs.to_vec()));
+        if *stored != logged {
+            violations.push(format!(
+                "the snapshot of n{node} at entry {index} has {}, but the log has {}",
+                describe_membership(stored),
+                describe_membership(&logged)
+            ));
+        }
+    }
+    violations
+}
+
+/// The last membership entry up to `index`: its own index, and its voter sets.
+fn membership_at(log: &BTreeMap<u64, Payload>, index: u64) -> Option<(u64, &[BTreeSet<u64>])> {
+    log.range(..=index).rev().find_map(|(at, payload)| match payload {
+        Payload::Membership(configs) => Some((*at, configs.as_slice())),
+        _ => None,
+    })
+}
+
+fn describe_membership(membership: &Membership) -> String {
+    match membership {
         Some((at, configs)) => format!(
             "the voters {} from entry {}",
             wording::voters(configs),
             or_none(*at)
         ),
         None => "no readable membership".to_owned(),
-    };
-    let known = snapshots.iter().filter(|((_, index), _)| log.contains_key(index));
-    let mismatches = known.filter_map(|((node, index), shown)| {
-        let logged = membership_at(*index);
-        (*shown != logged).then(|| {
-            let (shown, logged) = (describe(shown), describe(&logged));
-            format!("the snapshot of n{node} at entry {index} has {shown}, but the log has {logged}")
-        })
-    });
-    mismatches.collect()
+    }
 }
 
 /// Reports a joint configuration that is still in force at the final checks. The cluster then keeps needing a majority of the old voters
 /// too, whatever the nodes report.
 pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
-    let mut newest_first = log.iter().rev();
-    let (index, configs) = newest_first.find_map(|(index, payload)| match payload {
-        Payload::Membership(configs) => Some((index, configs)),
-        _ => None,
-    })?;
+    let (index, configs) = membership_at(log, u64::MAX)?;
     let is_incomplete = configs.len() > 1 && !history.shown.is_empty();
     is_incomplete.then(|| {
         format!(
@@ -113,81 +126,130 @@ pub fn check<S: Subject>(
     snapshots: &Snapshots,
     files: &Files,
 ) -> (Comparison<S>, Vec<String>) {
-    let mut violations = Vec::new();
-    let mut comparison = Comparison::<S>::new();
-    let mut newest_restored: Vec<Restored<S>> = Vec::new();
-    let newest: BTreeMap<u64, u64> = snapshots
-        .iter()
-        .flat_map(|(index, copies)| copies.iter().map(|(node, _)| (*node, *index)))
-        .collect();
-    let step = (snapshots.len() / SAMPLED_SNAPSHOTS).max(1);
+    let mut replay = Replay::new(snapshots, files);
     for (index, payload) in log {
-        comparison.apply(*index, payload);
-        for restored in &mut newest_restored {
-            if apply_entry(&mut restored.ledger, *index, payload) != comparison.newest {
-                restored.diverged_at.get_or_insert(*index);
+        replay.apply(*index, payload);
+        replay.check_snapshots_at(*index);
+    }
+
+    replay.check_restored_ledgers();
+    (replay.comparison, replay.violations)
+}
+
+/// A replay in progress.
+struct Replay<'a, S> {
+    snapshots: &'a Snapshots,
+    files: &'a Files,
+    /// The index of each node's newest snapshot.
+    newest_snapshot: BTreeMap<u64, u64>,
+    /// The ledger and the oracle that apply the log from its start.
+    comparison: Comparison<S>,
+    /// The ledgers that were restored from a node's newest snapshot, and apply the log from there.
+    restored: Vec<Restored<S>>,
+    violations: Vec<String>,
+}
+
+impl<'a, S: Subject> Replay<'a, S> {
+    fn new(snapshots: &'a Snapshots, files: &'a Files) -> Self {
+        // The indexes ascend, so each node's newest is inserted last.
+        let mut newest_snapshot = BTreeMap::new();
+        for (index, copies) in snapshots {
+            for (node, _) in copies {
+                newest_snapshot.insert(*node, *index);
             }
         }
-        let Some(copies) = snapshots.get(index) else {
-            continue;
+
+        Replay {
+            snapshots,
+            files,
+            newest_snapshot,
+            comparison: Comparison::new(),
+            restored: Vec::new(),
+            violations: Vec::new(),
+        }
+    }
+
+    /// Applies an entry to all ledgers. A restored one must get the same result as the one that has applied the whole log.
+    fn apply(&mut self, index: u64, payload: &Payload) {
+        self.comparison.apply(index, payload);
+        for restored in &mut self.restored {
+            if apply_entry(&mut restored.ledger, index, payload) != self.comparison.newest {
+                restored.diverged_at.get_or_insert(index);
+            }
+        }
+    }
+
+    /// Compares the nodes' snapshots at the index that was just applied with the replayed ledger.
+    fn check_snapshots_at(&mut self, index: u64) {
+        let snapshots = self.snapshots;
+        let Some(copies) = snapshots.get(&index) else {
+            return;
         };
-        let sampled = snapshots.range(..index).count().is_multiple_of(step);
-        let live = comparison.ledger.snapshot();
+        let step = (snapshots.len() / SAMPLED_SNAPSHOTS).max(1);
+        let is_sampled = snapshots.range(..index).count().is_multiple_of(step);
+        let replayed = self.comparison.ledger.snapshot();
+
         let mut restored_here: Vec<Restored<S>> = Vec::new();
         for (node, bytes) in copies {
-            let is_newest = newest.get(node) == Some(index);
             // Different bytes are no violation yet: a snapshot that refers to files is equal only after a restore has loaded them.
-            if !(sampled || is_newest || *bytes != live) {
+            let is_newest = self.newest_snapshot.get(node) == Some(&index);
+            let needs_restore = is_sampled || is_newest || *bytes != replayed;
+            if !needs_restore {
                 continue;
             }
+
+            let files = self.files;
             let file = |name: &str| files.get(&(*node, name.to_owned())).cloned();
-            let known = restored_here
-                .iter()
-                .position(|restored| restored.matches(bytes, file));
-            let position =
-                match known {
-                    Some(position) => position,
-                    None => match Restored::new(bytes, file) {
-                        Ok(restored) => {
-                            violations.extend(ledger_difference(&restored.ledger, &live, &comparison).map(
-                                |message| format!("the snapshot of n{node} at entry {index}: {message}"),
-                            ));
-                            restored_here.push(restored);
-                            restored_here.len() - 1
-                        }
-                        Err(error) => {
-                            violations.push(format!(
-                                "the snapshot of n{node} at entry {index} can't be restored: {error}"
-                            ));
-                            continue;
-                        }
-                    },
-                };
+            if let Some(same) = restored_here
+                .iter_mut()
+                .find(|restored| restored.matches(bytes, file))
+            {
+                if is_newest {
+                    same.newest_of.push(*node);
+                }
+                continue;
+            }
+
+            let mut restored = match Restored::<S>::new(bytes, file) {
+                Ok(restored) => restored,
+                Err(error) => {
+                    self.violations.push(format!(
+                        "the snapshot of n{node} at entry {index} can't be restored: {error}"
+                    ));
+                    continue;
+                }
+            };
+            if let Some(message) = ledger_difference(&restored.ledger, &replayed, &self.comparison) {
+                self.violations
+                    .push(format!("the snapshot of n{node} at entry {index}: {message}"));
+            }
             if is_newest {
-                restored_here[position].newest_of.push(*node);
+                restored.newest_of.push(*node);
+            }
+            restored_here.push(restored);
+        }
+
+        restored_here.retain(|restored| !restored.newest_of.is_empty());
+        self.restored.extend(restored_here);
+    }
+
+    /// At the end of the log, compares the restored ledgers with the replayed one.
+    fn check_restored_ledgers(&mut self) {
+        let replayed = self.comparison.ledger.snapshot();
+        for restored in &self.restored {
+            let difference = match restored.diverged_at {
+                Some(index) => Some(format!("the result of entry {index} differs from replay's")),
+                None => ledger_difference(&restored.ledger, &replayed, &self.comparison),
+            };
+
+            if let Some(message) = difference {
+                let nodes = wording::nodes(&restored.newest_of);
+                self.violations.push(format!(
+                    "the newest snapshot of {nodes} and the rest of the log: {message}"
+                ));
             }
         }
-        newest_restored.extend(
-            restored_here
-                .into_iter()
-                .filter(|restored| !restored.newest_of.is_empty()),
-        );
     }
-    let live = comparison.ledger.snapshot();
-    for restored in &newest_restored {
-        let diverged_at = restored.diverged_at;
-        let divergence =
-            diverged_at.map(|index| format!("the result of entry {index} differs from replay's"));
-        violations.extend(
-            divergence
-                .or_else(|| ledger_difference(&restored.ledger, &live, &comparison))
-                .map(|message| {
-                    let nodes = wording::nodes(&restored.newest_of);
-                    format!("the newest snapshot of {nodes} and the rest of the log: {message}")
-                }),
-        );
-    }
-    (comparison, violations)
 }
 
 /// Applies one entry, and returns its result.
@@ -200,8 +262,8 @@ fn apply_entry<S: Subject>(ledger: &mut S, index: u64, payload: &Payload) -> App
     Applied::default()
 }
 
-/// Describes how `ledger` differs from the replayed ledger, whose snapshot is `live`.
-fn ledger_difference<S: Subject>(ledger: &S, live: &[u8], comparison: &Comparison<S>) -> Option<String> {
+/// Describes how `ledger` differs from the replayed ledger, whose snapshot is `replayed`.
+fn ledger_difference<S: Subject>(ledger: &S, replayed: &[u8], comparison: &Comparison<S>) -> Option<String> {
     for (signer, nonce) in comparison.book.nonces() {
         if let Err(message) = ledger.remembers_like(&comparison.ledger, signer, nonce) {
             return Some(format!(
@@ -211,73 +273,97 @@ fn ledger_difference<S: Subject>(ledger: &S, live: &[u8], comparison: &Compariso
             ));
         }
     }
-    ledger.difference(&comparison.ledger).or_else(|| {
-        let actual = ledger.snapshot();
-        (actual != live).then(|| {
-            format!(
-                "its snapshot of {} bytes differs from replay's of {} bytes",
-                actual.len(),
-                live.len()
-            )
-        })
-    })
+
+    if let Some(difference) = ledger.difference(&comparison.ledger) {
+        return Some(difference);
+    }
+
+    let actual = ledger.snapshot();
+    if actual == replayed {
+        return None;
+    }
+    Some(format!(
+        "its snapshot of {} bytes differs from replay's of {} bytes",
+        actual.len(),
+        replayed.len()
+    ))
 }
 
 /// Checks the states, blocks and seal digests that nodes reported against the replay.
 pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
     let mut violations = Vec::new();
     for (node, shown) in &history.shown {
-        let applied = shown.status["applied"].as_u64();
-        let replayed = applied.and_then(|applied| Some((applied, comparison.states.get(&applied)?)));
-        if let Some((applied, replayed)) =
-            replayed.filter(|(_, replayed)| shown.status["state"] != **replayed)
-        {
-            violations.push(format!(
-                "n{node} reports state {} at entry {applied}, but replay gives {replayed}",
-                shown.status["state"]
-            ));
-        }
+        violations.extend(wrong_state(*node, shown, &comparison.states));
         for block in &shown.blocks {
-            let Some(index) = block["index"].as_u64() else {
-                continue;
-            };
-            let expected = comparison.book.blocks.get(&index);
-            if expected.is_none_or(|expected| block["digest"] != hex(&expected.digest)) {
-                violations.push(format!(
-                    "n{node} returns block {index} with the digest {}, but the oracle computes {}",
-                    short(block["digest"].as_str().unwrap_or("none")),
-                    short(&or_none(expected.map(|expected| hex(&expected.digest))))
-                ));
-            }
-            if expected.is_some_and(|expected| block["certified"] == true && !expected.certified) {
-                violations.push(format!(
-                    "n{node} reports block {index} as certified, but the log does not certify it"
-                ));
-            }
+            violations.extend(wrong_block(*node, block, &comparison.book));
         }
     }
-    for seen in &history.seals {
-        let versions = comparison.book.versions(&seen.asset, seen.epoch);
-        let expected = usize::try_from(seen.version)
-            .ok()
-            .and_then(|version| versions.get(version));
-        if expected.is_none_or(|expected| hex(expected) != seen.digest) {
-            violations.push(format!(
-                "n{} returned the digest {} for {}, but the oracle computes {}",
-                seen.node,
-                short(&seen.digest),
-                wording::seal(&seen.asset, seen.epoch, seen.version),
-                short(&or_none(expected.map(|expected| hex(expected))))
-            ));
-        }
+
+    for seal in &history.seals {
+        violations.extend(wrong_seal(seal, &comparison.book));
     }
     violations
+}
+
+/// Compares a node's final state digest with the replayed one at the index that the node has applied.
+fn wrong_state(node: u64, shown: &Shown, replayed_states: &BTreeMap<u64, String>) -> Option<String> {
+    let applied = shown.status["applied"].as_u64()?;
+    let replayed = replayed_states.get(&applied)?;
+    let reported = &shown.status["state"];
+    if *reported == *replayed {
+        return None;
+    }
+
+    Some(format!(
+        "n{node} reports state {reported} at entry {applied}, but replay gives {replayed}"
+    ))
+}
+
+/// Checks that a block has the oracle's digest, and is reported as certified only if the log certifies it.
+fn wrong_block(node: u64, block: &Value, book: &Book) -> Vec<String> {
+    let Some(index) = block["index"].as_u64() else {
+        return Vec::new();
+    };
+    let expected = book.blocks.get(&index);
+
+    let mut violations = Vec::new();
+    if expected.is_none_or(|expected| block["digest"] != hex(&expected.digest)) {
+        violations.push(format!(
+            "n{node} returns block {index} with the digest {}, but the oracle computes {}",
+            short(block["digest"].as_str().unwrap_or("none")),
+            short(&or_none(expected.map(|expected| hex(&expected.digest))))
+        ));
+    }
+    if expected.is_some_and(|expected| block["certified"] == true && !expected.certified) {
+        violations.push(format!(
+            "n{node} reports block {index} as certified, but the log does not certify it"
+        ));
+    }
+    violations
+}
+
+/// Compares a seal digest that a client received with the oracle's.
+fn wrong_seal(seal: &SealSeen, book: &Book) -> Option<String> {
+    let versions = book.versions(&seal.asset, seal.epoch);
+    let expected = usize::try_from(seal.version)
+        .ok()
+        .and_then(|version| versions.get(version));
+    if expected.is_some_and(|expected| hex(expected) == seal.digest) {
+        return None;
+    }
+
+    Some(format!(
+        "n{} returned the digest {} for {}, but the oracle computes {}",
+        seal.node,
+        short(&seal.digest),
+        wording::seal(&seal.asset, seal.epoch, seal.version),
+        short(&or_none(expected.map(|expected| hex(expected))))
+    ))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Shown;
 
     #[test]
     fn a_joint_configuration_must_be_completed_by_the_final_checks() {

@@ -87,24 +87,31 @@ impl Situation {
 
     /// Whether the links are good, and no voter's behaviour is in doubt.
     pub(super) fn is_predictable(&self) -> bool {
-        self.network == Grade::Good && self.voters.values().all(|is| *is != Condition::Doubtful)
+        self.network == Grade::Good && !self.has_voter(Condition::Doubtful)
+    }
+
+    fn has_voter(&self, condition: Condition) -> bool {
+        self.voters.values().any(|other| *other == condition)
     }
 
     /// Whether some voter half works, so that writes have [`DEGRADED_WRITES_MS`] to resume.
     pub(super) fn is_degraded(&self) -> bool {
         let mut conditions = self.voters.values();
-        conditions.any(|is| *is == Condition::Slow || is.loses_large_packets())
+        conditions.any(|condition| *condition == Condition::Slow || condition.loses_large_packets())
     }
 
     /// How long the voters that lose large packets may lead, one after the other.
     ///
     /// Only a tunnel earns this time. The nodes behind it get entries that the others lack, which makes them the likeliest successors.
     pub(super) fn stalled_leaders_ms(&self) -> u64 {
-        if !self.voters.values().any(|is| *is == Condition::BehindTunnel) {
+        if !self.has_voter(Condition::BehindTunnel) {
             return 0;
         }
 
-        let stalled = self.voters.values().filter(|is| is.loses_large_packets());
+        let stalled = self
+            .voters
+            .values()
+            .filter(|condition| condition.loses_large_packets());
         stalled.count() as u64 * STALLED_LEADER_MS
     }
 
@@ -123,26 +130,38 @@ impl Situation {
 
     /// Whether certificates are promised, provided that a healthy leader acknowledges writes.
     pub fn promises_certificates(&self) -> bool {
-        let count = self.voters.len();
-        let certifies = |node: u64| {
-            let signers = self.star(node).filter(|other| self.is_healthy(*other));
-            // Signatures that are sent to the leader together may be too large for it.
-            signers.count() >= quorum(count) && !self.voters[&node].loses_large_packets()
-        };
-        let could_stay_leader = |(node, is): &(&u64, &Condition)| {
-            let reached = self.star(**node);
-            let reached = reached.filter(|other| self.voters[other] != Condition::Unreachable);
-            !matches!(is, Condition::Unreachable | Condition::Hung) && 2 * reached.count() > count
-        };
+        let voters = || self.voters.keys().copied();
+        if !voters().any(|node| self.is_healthy(node) && self.would_certify(node)) {
+            return false;
+        }
+
+        let leadership_finds_that_node = self.voters.len() <= MAX_CERTIFYING_VOTERS && self.is_transparent();
+        if leadership_finds_that_node {
+            return true;
+        }
+
         // A leader that can be misled, or has many voters, is held to the promise only if it doesn't matter who leads.
-        let any_leader_certifies = || {
-            let mut leaders = self.voters.iter().filter(could_stay_leader);
-            self.promises_writes() && leaders.all(|(node, _)| certifies(*node))
-        };
-        let mut voters = self.voters.keys().copied();
-        let finds_the_best = count <= MAX_CERTIFYING_VOTERS && self.is_transparent();
-        voters.any(|node| self.is_healthy(node) && certifies(node))
-            && (finds_the_best || any_leader_certifies())
+        let mut possible_leaders = voters().filter(|node| self.could_stay_leader(*node));
+        self.promises_writes() && possible_leaders.all(|node| self.would_certify(node))
+    }
+
+    /// Whether a voter would get the signatures of a quorum if it led.
+    fn would_certify(&self, node: u64) -> bool {
+        let signers = self.linked_to(node).filter(|other| self.is_healthy(*other));
+        // Signatures that are sent to the leader together may be too large for it.
+        signers.count() >= quorum(self.voters.len()) && !self.voters[&node].loses_large_packets()
+    }
+
+    /// Whether a voter works, and gets responses from a majority.
+    fn could_stay_leader(&self, node: u64) -> bool {
+        if matches!(self.voters[&node], Condition::Unreachable | Condition::Hung) {
+            return false;
+        }
+
+        let responding = self
+            .linked_to(node)
+            .filter(|other| self.voters[other] != Condition::Unreachable);
+        2 * responding.count() > self.voters.len()
     }
 
     fn is_linked(&self, a: u64, b: u64) -> bool {
@@ -150,19 +169,23 @@ impl Situation {
     }
 
     /// A voter and those to which its link isn't cut.
-    fn star(&self, node: u64) -> impl Iterator<Item = u64> {
+    fn linked_to(&self, node: u64) -> impl Iterator<Item = u64> {
         let voters = self.voters.keys().copied();
         voters.filter(move |other| self.is_linked(node, *other))
     }
 
     /// Whether `size` of these nodes are all linked to each other.
     fn has_clique(&self, nodes: &[u64], size: usize) -> bool {
-        let begins_one = |(position, first): (usize, &u64)| {
+        if size == 0 {
+            return true;
+        }
+
+        // Try each node as the first of the clique. The rest must be among the later nodes that are linked to it.
+        nodes.iter().enumerate().any(|(position, first)| {
             let later = nodes[position + 1..].iter().copied();
             let linked = Vec::from_iter(later.filter(|node| self.is_linked(*first, *node)));
             self.has_clique(&linked, size - 1)
-        };
-        size == 0 || nodes.iter().enumerate().any(begins_one)
+        })
     }
 }
 

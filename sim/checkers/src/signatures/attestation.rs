@@ -7,13 +7,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::tokens;
+use crate::NO_TIME;
 use crate::consensus::raft::Finding;
 use crate::evidence::Evidence;
-use crate::history::{History, Shown};
+use crate::history::History;
 use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::entry::{self, Body};
 use crate::wording::{list, or_none, short};
+
+/// The position of an entry's kind in its bytes. It follows the version and the timestamp.
+const KIND_OFFSET: usize = 9;
+/// The kind of an entry with attestations.
+const KIND_ATTESTATIONS: u8 = 2;
 
 /// Tracks and checks the headers that nodes sign.
 #[derive(Clone, Debug, Default)]
@@ -73,10 +79,14 @@ impl Attestations {
 
     /// Checks the last signed header that a node's disk now records. The log is committed up to `committed`.
     pub fn on_disk(&mut self, at_ms: u64, node: u64, (index, header): (u64, Hash), committed: Option<u64>) {
-        if self.on_disk.get(&node) != Some(&index) {
+        let before = self.on_disk.insert(node, index);
+        if before != Some(index) {
             self.recorded.entry(node).or_default().push((at_ms, index));
         }
-        if let Some(before) = self.on_disk.insert(node, index).filter(|before| *before > index) {
+
+        if let Some(before) = before
+            && before > index
+        {
             let message =
                 format!("the last signed block on the disk of n{node} went back from {before} to {index}");
             self.findings.push(("one header", message));
@@ -93,17 +103,20 @@ impl Attestations {
     /// nodes can commit them while that disk is slow, and it may then fail.
     pub fn applied(&mut self, node: u64, covered: Option<u64>, applied: u64) {
         let had = self.had.entry(node).or_default();
-        let between = covered.map_or(0, |covered| covered + 1)..=applied;
-        between
-            .rev()
-            .take_while(|index| had.insert(*index))
-            .for_each(drop);
+        let first = covered.map_or(0, |covered| covered + 1);
+
+        // This is called at every observation, so go back only as far as the first entry that is already known.
+        for index in (first..=applied).rev() {
+            if !had.insert(index) {
+                break;
+            }
+        }
     }
 
     /// Checks the attestations in a log entry that was seen on some disk.
     pub fn entry(&mut self, bytes: &[u8], committed: Option<u64>) {
-        // Skip other entries without decoding them: the kind byte follows the version and the timestamp.
-        if bytes.get(9) != Some(&2) {
+        // Skip other entries without decoding them.
+        if bytes.get(KIND_OFFSET) != Some(&KIND_ATTESTATIONS) {
             return;
         }
         let Some(entry::Entry {
@@ -113,11 +126,14 @@ impl Attestations {
         else {
             return;
         };
+
         for attestation in all {
-            if self.excused.contains(&attestation.node) {
+            let node = attestation.node;
+            let index = attestation.index;
+            if self.excused.contains(&node) {
                 continue;
             }
-            let (node, index) = (attestation.node, attestation.index);
+
             if self.on_disk.get(&node).is_none_or(|recorded| *recorded < index) {
                 let message = format!("n{node} sent a signature for block {index} before persisting it");
                 self.findings.push(("one header", message));
@@ -128,11 +144,13 @@ impl Attestations {
         }
     }
 
+    /// Checks a header that a node has signed, the first time that it is seen on the node's disk or in a log.
     fn sign(&mut self, node: u64, index: u64, header: Hash, committed: Option<u64>) {
         let headers = self.signed.entry((node, index)).or_default();
         if !headers.insert(header) {
             return;
         }
+
         if headers.len() > 1 {
             let headers = list(headers.iter().map(|header| short(&hex(header)).to_owned()));
             self.findings.push((
@@ -154,19 +172,38 @@ impl Attestations {
         if self.disks_untrusted {
             return Vec::new();
         }
-        let early = history.seals.iter().filter_map(|seal| {
-            let token = seal.token.filter(|_| !self.excused.contains(&seal.node))?;
-            let recorded = self.recorded.get(&seal.node).into_iter().flatten();
+
+        let mut findings = Vec::new();
+        for seal in history
+            .seals
+            .iter()
+            .filter(|seal| !self.excused.contains(&seal.node))
+        {
+            let Some(block) = seal.token else {
+                continue;
+            };
+
             // Disks are observed once per millisecond.
-            let known = recorded.take_while(|(since, _)| *since <= seal.at_ms + 1);
-            let signed = known.map(|(_, index)| *index).max();
-            let (node, asset, epoch) = (seal.node, &seal.asset, seal.epoch);
-            let message = format!(
-                "n{node} issued a token for {asset} in epoch {epoch}, of block {token}, but its last signed block was {}", or_none(signed)
-            );
-            (signed < Some(token)).then_some((seal.at_ms, ("attestation", message)))
-        });
-        early.collect()
+            let signed = self.last_signed_at(seal.node, seal.at_ms + 1);
+            if signed < Some(block) {
+                let message = format!(
+                    "n{} issued a token for {} in epoch {}, of block {block}, but its last signed block was {}",
+                    seal.node,
+                    seal.asset,
+                    seal.epoch,
+                    or_none(signed)
+                );
+                findings.push((seal.at_ms, ("attestation", message)));
+            }
+        }
+        findings
+    }
+
+    /// The highest block that a node's disk had recorded as signed by this time.
+    fn last_signed_at(&self, node: u64, at_ms: u64) -> Option<u64> {
+        let recorded = self.recorded.get(&node)?.iter();
+        let by_then = recorded.take_while(|(since_ms, _)| *since_ms <= at_ms);
+        by_then.map(|(_, index)| *index).max()
     }
 
     /// Reports tokens for blocks whose entries the node never had, including tokens returned in the final checks.
@@ -174,45 +211,40 @@ impl Attestations {
         if self.disks_untrusted {
             return Vec::new();
         }
-        let during_run = history.seals.iter();
-        let during_run = during_run.filter_map(|seal| Some((seal.at_ms, seal.node, seal.token?)));
-        let shown = history.shown.iter().flat_map(|(node, shown)| {
-            let seals = shown.asked.iter().flat_map(|asked| tokens::seals(&asked.body));
-            let with_token = seals.filter(|seal| seal["seal"].is_string());
-            with_token.filter_map(|seal| Some((0, *node, seal["block"].as_u64()?)))
-        });
-        let had = |node, block| self.had.get(&node).is_some_and(|had| had.contains(&block));
-        let unjustified = during_run
-            .chain(shown)
-            .filter(|(_, node, block)| !self.excused.contains(node) && !had(*node, *block));
-        unjustified
-            .map(|(at_ms, node, block)| {
+
+        let mut findings = Vec::new();
+        for IssuedToken { at_ms, node, block } in issued_tokens(history) {
+            let had_entry = self.had.get(&node).is_some_and(|had| had.contains(&block));
+            if !had_entry && !self.excused.contains(&node) {
                 let message = format!("n{node} issued a token for block {block}, whose entry it never had");
-                (at_ms, ("attestation", message))
-            })
-            .collect()
+                findings.push((at_ms, ("attestation", message)));
+            }
+        }
+        findings
     }
 
     /// Reports nodes whose newest block in the final checks is later than the last one that their disk records as signed. `covered`
     /// gives a node's snapshot index: the node need not have computed the blocks up to there itself.
     pub fn idle(&self, history: &History, covered: impl Fn(u64) -> Option<u64>) -> Vec<Finding> {
-        let newest = |shown: &Shown| shown.blocks.last().and_then(|block| block["index"].as_u64());
-        let shown = history
-            .shown
-            .iter()
-            .filter(|(node, _)| !self.excused.contains(node));
-        shown
-            .filter_map(|(node, shown)| Some((*node, newest(shown)?)))
-            .filter(|(node, newest)| covered(*node) < Some(*newest))
-            .filter_map(|(node, newest)| {
-                let signed = self.on_disk.get(&node).copied();
+        let mut findings = Vec::new();
+        for (node, shown) in &history.shown {
+            let Some(newest) = shown.blocks.last().and_then(|block| block["index"].as_u64()) else {
+                continue;
+            };
+            if self.excused.contains(node) || covered(*node) >= Some(newest) {
+                continue;
+            }
+
+            let signed = self.on_disk.get(node).copied();
+            if signed < Some(newest) {
                 let message = format!(
                     "n{node} returns block {newest}, but its last signed block is {}",
                     or_none(signed)
                 );
-                (signed < Some(newest)).then_some(("attestation", message))
-            })
-            .collect()
+                findings.push(("attestation", message));
+            }
+        }
+        findings
     }
 
     /// Checks every signed header against the replayed one.
@@ -221,17 +253,45 @@ impl Attestations {
         for ((node, index), headers) in &self.signed {
             let replayed = book.blocks.get(index).map(|block| block.digest);
             if let Some(wrong) = headers.iter().find(|header| Some(**header) != replayed) {
-                let (wrong, replayed) = (hex(wrong), or_none(replayed.map(|digest| hex(&digest))));
-                findings.push((
-                    "attestation",
-                    format!(
-                        "n{node} signed the header {} for block {index}, but replay gives {}",
-                        short(&wrong),
-                        short(&replayed)
-                    ),
-                ));
+                let message = format!(
+                    "n{node} signed the header {} for block {index}, but replay gives {}",
+                    short(&hex(wrong)),
+                    short(&or_none(replayed.map(|digest| hex(&digest))))
+                );
+                findings.push(("attestation", message));
             }
         }
         findings
     }
+}
+
+/// A token that a node returned for a seal in this block.
+struct IssuedToken {
+    at_ms: u64,
+    node: u64,
+    block: u64,
+}
+
+/// The tokens that clients received during the run, followed by those of the final checks.
+fn issued_tokens(history: &History) -> impl Iterator<Item = IssuedToken> {
+    let during_run = history.seals.iter().filter_map(|seal| {
+        Some(IssuedToken {
+            at_ms: seal.at_ms,
+            node: seal.node,
+            block: seal.token?,
+        })
+    });
+
+    let at_the_end = history.shown.iter().flat_map(|(node, shown)| {
+        let seals = shown.asked.iter().flat_map(|asked| tokens::seals(&asked.body));
+        let with_token = seals.filter(|seal| seal["seal"].is_string());
+        with_token.filter_map(|seal| {
+            Some(IssuedToken {
+                at_ms: NO_TIME,
+                node: *node,
+                block: seal["block"].as_u64()?,
+            })
+        })
+    });
+    during_run.chain(at_the_end)
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::history::History;
-use crate::oracle::book::Book;
+use crate::oracle::book::{Block, Book};
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::proof;
 use crate::oracle::subject::Subject;
@@ -14,36 +14,40 @@ use crate::wording::{self, short};
 
 /// Checks the proofs from the final checks against the log.
 pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
+    // A run that ended before its final checks has asked for no proofs.
+    if history.shown.is_empty() {
+        return Vec::new();
+    }
+
     let mut violations = Vec::new();
     let mut proven = BTreeSet::new();
     for (node, shown) in &history.shown {
-        for (key @ (asset, epoch, version), proof) in &shown.proofs {
-            let version = usize::try_from(*version).unwrap_or(usize::MAX);
-            let seal = book.versions(asset, *epoch).get(version);
-            let expected_seal = seal.ok_or_else(|| "the oracle never sealed it".to_owned());
-            match expected_seal.and_then(|seal| check_proof::<S>(proof, seal, book)) {
+        for ((asset, epoch, version), proof) in &shown.proofs {
+            let position = usize::try_from(*version).unwrap_or(usize::MAX);
+            let result = match book.versions(asset, *epoch).get(position) {
+                Some(seal) => check_proof::<S>(proof, seal, book),
+                None => Err("the oracle never sealed it".to_owned()),
+            };
+
+            match result {
                 Ok(()) => {
-                    proven.insert(key.clone());
+                    proven.insert((asset, *epoch, *version));
                 }
                 Err(why) => violations.push(format!(
                     "n{node}'s proof of {} is invalid: {why}",
-                    wording::seal(asset, *epoch, key.2)
+                    wording::seal(asset, *epoch, *version)
                 )),
             }
         }
     }
-    let acknowledged = history
-        .seals
-        .iter()
-        .map(|seal| (seal.asset.clone(), seal.epoch, seal.version));
-    let mut unproven = acknowledged.filter(|key| !proven.contains(key));
-    if !history.shown.is_empty()
-        && let Some((asset, epoch, version)) = unproven.next()
-    {
+
+    let acknowledged = history.seals.iter();
+    let mut unproven = acknowledged.filter(|seal| !proven.contains(&(&seal.asset, seal.epoch, seal.version)));
+    if let Some(first) = unproven.next() {
         let more = unproven.count();
         violations.push(format!(
             "{} and {more} more acknowledged seals have no proof",
-            wording::seal(&asset, epoch, version)
+            wording::seal(&first.asset, first.epoch, first.version)
         ));
     }
     violations
@@ -51,42 +55,53 @@ pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
 
 /// Checks that a proof is for this seal, and that its certificate is valid according to the log.
 fn check_proof<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), String> {
-    let block = |header: &Value| {
-        let block = book.blocks.get(&header["index"].as_u64()?)?;
-        (serde_json::from_str::<Value>(&block.header).ok()? == *header).then_some(block)
-    };
-    let chain = proof["chain"].as_array().map_or(&[][..], Vec::as_slice);
-    let mut last = None;
-    for header in std::iter::once(&proof["header"]).chain(chain) {
-        last =
-            Some(block(header).ok_or_else(|| format!("the header {header} is not in the replayed chain"))?);
+    // A proof may lead through a chain of later headers, of which the last one is signed.
+    let mut signed_block = replayed_block(&proof["header"], book)?;
+    for header in proof["chain"].as_array().into_iter().flatten() {
+        signed_block = replayed_block(header, book)?;
     }
-    let last = last.ok_or("no header")?;
+
     // Use the voters at the block's index with the keys they had then, as a verifier that knows the log would.
-    let voters = last.voters.first().into_iter().flatten();
+    let voters = signed_block.voters.first().into_iter().flatten();
     let keys: Vec<_> = voters.filter_map(|(node, key)| Some((*node, (*key)?))).collect();
-    let (by_oracle, by_product) = (proof::verify(proof, &keys), S::verify(proof, &keys));
+
+    let by_oracle = proof::verify(proof, &keys);
+    let by_product = S::verify(proof, &keys);
     if by_oracle.as_ref().ok().map(|proven| &proven.digest) != by_product.as_ref().ok() {
-        let describe = |result: Result<Hash, String>| match result {
-            Ok(digest) => format!("accepts it for the digest {}", short(&hex(&digest))),
-            Err(why) => format!("rejects it ({why})"),
-        };
-        let (product, oracle) = (
-            describe(by_product),
-            describe(by_oracle.map(|proven| proven.digest)),
-        );
         return Err(format!(
-            "the product's verifier {product}, but the oracle's {oracle}"
+            "the product's verifier {}, but the oracle's {}",
+            describe(by_product),
+            describe(by_oracle.map(|proven| proven.digest))
         ));
     }
+
     let proven = by_oracle?;
     if proven.digest != *seal {
         return Err(format!("it proves {}, not {}", hex(&proven.digest), hex(seal)));
     }
-    match proven.signers.difference(&last.signers).next() {
+    match proven.signers.difference(&signed_block.signers).next() {
         Some(node) => Err(format!(
             "the signature of n{node} does not count according to the log"
         )),
         None => Ok(()),
+    }
+}
+
+/// The oracle's block that has exactly this header.
+fn replayed_block<'a>(header: &Value, book: &'a Book) -> Result<&'a Block, String> {
+    let has_header =
+        |block: &&Block| serde_json::from_str::<Value>(&block.header).is_ok_and(|own| own == *header);
+
+    let at_index = header["index"].as_u64().and_then(|index| book.blocks.get(&index));
+    at_index
+        .filter(has_header)
+        .ok_or_else(|| format!("the header {header} is not in the replayed chain"))
+}
+
+/// Describes a verifier's result.
+fn describe(result: Result<Hash, String>) -> String {
+    match result {
+        Ok(digest) => format!("accepts it for the digest {}", short(&hex(&digest))),
+        Err(why) => format!("rejects it ({why})"),
     }
 }

@@ -11,19 +11,26 @@ use crate::oracle::digest::Hash;
 /// The tree of all blocks that honest nodes have had.
 #[derive(Debug, Default)]
 pub struct Chains {
-    /// Each block's log index and predecessor.
-    blocks: BTreeMap<Hash, (u64, Hash)>,
+    /// The blocks, by their digests.
+    blocks: BTreeMap<Hash, Block>,
     /// The newest block that each node has signed.
     last_signed: BTreeMap<u64, Hash>,
+    /// The signatures that were checked, each as the node and the block.
     signatures: BTreeSet<(u64, Hash)>,
     /// The newest block that has a quorum.
     last_certified: Option<Hash>,
 }
 
+#[derive(Debug)]
+struct Block {
+    index: u64,
+    previous: Hash,
+}
+
 impl Chains {
     /// Adds a block. Its ancestors must be added before it is checked.
     pub fn add(&mut self, index: u64, block: Hash, previous: Hash) {
-        self.blocks.insert(block, (index, previous));
+        self.blocks.insert(block, Block { index, previous });
     }
 
     /// Checks a node's signature against its earlier ones. A block that was never added is neither checked nor counted.
@@ -59,14 +66,18 @@ impl Chains {
 }
 
 /// Moves `tip` to `block` if that is newer. Returns both indexes in ascending order if the two are on different chains.
-fn advance(blocks: &BTreeMap<Hash, (u64, Hash)>, tip: &mut Hash, block: Hash) -> Option<(u64, u64)> {
-    let mut pair = [(blocks.get(tip)?.0, *tip), (blocks.get(&block)?.0, block)];
+fn advance(blocks: &BTreeMap<Hash, Block>, tip: &mut Hash, block: Hash) -> Option<(u64, u64)> {
+    let mut pair = [(blocks.get(tip)?.index, *tip), (blocks.get(&block)?.index, block)];
     pair.sort_unstable();
     let [(older_index, older), (newer_index, newer)] = pair;
     *tip = newer;
+
+    // Follow the newer block's chain back to the older one's index. If they are on one chain, that leads to the older block.
     let mut ancestor = newer;
-    while let Some((_, previous)) = blocks.get(&ancestor).filter(|(index, _)| *index > older_index) {
-        ancestor = *previous;
+    while let Some(known) = blocks.get(&ancestor)
+        && known.index > older_index
+    {
+        ancestor = known.previous;
     }
     (ancestor != older).then_some((older_index, newer_index))
 }

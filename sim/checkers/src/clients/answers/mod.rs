@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use self::figures::{Flows, balance_sum, figure, peers};
+use self::figures::{Flows, balance_sum, figure, peers, residual_co2, served_contract};
 use crate::history::{History, Query};
 use crate::oracle::book::Book;
 use crate::oracle::digest::{self, hex};
@@ -27,6 +27,7 @@ pub fn audit_id(asset: &str, epoch: u64, version: usize) -> String {
 pub fn check(history: &History, book: &Book) -> Vec<String> {
     let books = Books::new(book);
     let mut violations = Vec::new();
+
     // The agreement checker ensures that all nodes return the same journals and contracts, so checking one node is enough.
     if let Some((node, final_state)) = history.shown.iter().next() {
         for ((asset, epoch), journal) in &final_state.journals {
@@ -40,10 +41,11 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
             violations.push(format!("n{node} returns wrong contracts: {message}"));
         }
     }
+
     for (node, final_state) in &history.shown {
         for query in &final_state.asked {
             if let Err(message) = books.answer(query) {
-                let (action, params) = (&query.action, &query.params);
+                let Query { action, params, .. } = query;
                 violations.push(format!("n{node} answers {action} {params}: {message}"));
             }
         }
@@ -61,6 +63,7 @@ struct Books<'a> {
     versions: ByAsset<'a, Seal>,
 }
 
+/// The error describes the first difference from the expected response.
 type Verdict = Result<(), String>;
 
 /// The meaning of `energy` in an open balance. `Net` is outflow minus inflow. `Upstream` is the net inflow from the upstream that
@@ -116,6 +119,7 @@ impl<'a> Books<'a> {
                 epochs.entry(s.epoch).or_default().push(s);
             }
         }
+
         let mut versions: ByAsset<'_, Seal> = BTreeMap::new();
         for seal in &book.oracle.seals {
             let epochs = versions.entry(&seal.asset).or_default();
@@ -138,6 +142,11 @@ impl<'a> Books<'a> {
         of.map_or(&[], Vec::as_slice)
     }
 
+    /// How many statements of a journal its newest seal covers.
+    fn watermark(&self, asset: &str, epoch: u64) -> usize {
+        self.seals(asset, epoch).last().map_or(0, |seal| seal.watermark)
+    }
+
     /// The current epoch, whose terms are returned if a request gives no epoch.
     fn now(&self) -> u64 {
         let (now, epoch_ms) = self.book.oracle.clock;
@@ -150,43 +159,35 @@ impl<'a> Books<'a> {
 
     /// Checks the response to any query.
     fn answer(&self, query: &Query) -> Verdict {
-        let (params, body) = (&query.params, &query.body);
+        let Query { action, params, body } = query;
+        match action.as_str() {
+            "contract.list" => self.contract_list(params, items(body)),
+            "balancing.late" if params["assetId"].is_null() => self.late(params, body),
+            "balancing.assets" => self.newest_open(&params["q"], body),
+            "asset.find" => self.asset_list(self.matching(&params["q"]), params, body),
+            "asset.query" => self.asset_list(self.queried(&params["q"]), params, body),
+            _ => self.answer_about_asset(query),
+        }
+    }
+
+    /// Checks the response to a query that names one asset.
+    fn answer_about_asset(&self, query: &Query) -> Verdict {
+        let Query { action, params, body } = query;
         let asset = params["assetId"].as_str().unwrap_or_default();
-        let epoch = params["epoch"].as_u64().unwrap_or_default();
-        let seals = self.seals(asset, epoch);
-        if query.action == "contract.list" {
-            return self.contract_list(params, body.as_array().map_or(&[], Vec::as_slice));
-        }
-        if query.action == "balancing.late" && params["assetId"].is_null() {
-            return self.late(params, body);
-        }
-        if query.action == "balancing.assets" {
-            return self.newest_open(&params["q"], body);
-        }
-        if query.action == "asset.find" {
-            return self.asset_list(self.matching(&params["q"]), params, body);
-        }
-        if query.action == "asset.query" {
-            return self.asset_list(self.queried(&params["q"]), params, body);
-        }
         if !self.book.oracle.known(asset) {
             return check_unknown_asset(body);
         }
-        if query.action == "balancing.unsealedBalance" && !seals.is_empty() {
-            return check_equal("its code", &body["error"]["code"], &json!("already_sealed"));
-        }
-        match query.action.as_str() {
+
+        let epoch = params["epoch"].as_u64().unwrap_or_default();
+        let is_sealed = !self.seals(asset, epoch).is_empty();
+        match action.as_str() {
             "balancing.balance" => self.balance(asset, epoch, body),
-            "balancing.unsealedBalance" => self.open(asset, epoch, Energy::Net, body),
-            "balancing.sealedBalance" => {
-                let actual = body.as_array().map_or(&[][..], Vec::as_slice);
-                check_equal("how many", &json!(actual.len()), &json!(seals.len()))?;
-                let newest_first = actual.iter().zip((0..seals.len()).rev());
-                newest_first
-                    .into_iter()
-                    .try_for_each(|(actual, version)| self.sealed(asset, epoch, version, actual))
+            "balancing.unsealedBalance" if is_sealed => {
+                check_equal("its code", &body["error"]["code"], &json!("already_sealed"))
             }
-            "balancing.isSealed" => check_equal("it", body, &json!(!seals.is_empty())),
+            "balancing.unsealedBalance" => self.open(asset, epoch, Energy::Net, body),
+            "balancing.sealedBalance" => self.all_versions(asset, epoch, items(body)),
+            "balancing.isSealed" => check_equal("it", body, &json!(is_sealed)),
             "balancing.latestBalances" => self.latest(asset, params, body),
             "balancing.journal" => self.page(asset, epoch, params, body),
             "balancing.late" => self.late(params, body),
@@ -194,37 +195,49 @@ impl<'a> Books<'a> {
             "balancing.statements" => self.flagged_statements(asset, epoch, body),
             "balancing.proof" => self.newest_proof(asset, epoch, body),
             "balancing.peers" => {
-                let ids: Vec<&Value> = ids(body, "assetId");
-                check_equal(
-                    "the list",
-                    &json!(ids),
-                    &json!(self.book.oracle.downstream(asset, self.now())),
-                )
+                let expected = self.book.oracle.downstream(asset, self.now());
+                check_equal("the list", &json!(ids(body, "assetId")), &json!(expected))
             }
             "balancing.getUpstream" => {
                 let (from, to) = self.book.oracle.upstreams(asset, self.now());
                 let draws = params["energy"].as_i64().unwrap_or(-1) < 0;
                 check_equal("it", body, &json!(if draws { from } else { to }))
             }
-            "meritorder.get" => {
-                let expected = self.book.oracle.merit_order(asset, self.now());
-                self.contracts(expected, body.as_array().map_or(&[], Vec::as_slice))
-            }
+            "meritorder.get" => self.contracts(self.book.oracle.merit_order(asset, self.now()), items(body)),
             "asset.get" => self.asset(asset, body),
-            "audit.requestApproval" => {
-                let (want, auditors) = self.book.oracle.audit.get(asset).cloned().unwrap_or_default();
-                check_equal("success", &body["success"], &json!(want == 0))?;
-                let audit = audit_id(asset, epoch, seals.len());
-                check_equal("auditId", &body["auditId"], &json!(audit))?;
-                let next = [
-                    ("want", json!(want)),
-                    ("auditors", json!(auditors)),
-                    ("version", json!(seals.len())),
-                ];
-                check_fields(&body["payload"], next)
-            }
+            "audit.requestApproval" => self.approval_request(asset, epoch, body),
             other => Err(format!("the checker has no expectation for {other}")),
         }
+    }
+
+    /// Checks the list of a seal's versions, newest first.
+    fn all_versions(&self, asset: &str, epoch: u64, actual: &[Value]) -> Verdict {
+        let count = self.seals(asset, epoch).len();
+        check_equal("how many", &json!(actual.len()), &json!(count))?;
+
+        for (actual, version) in actual.iter().zip((0..count).rev()) {
+            self.sealed(asset, epoch, version, actual)?;
+        }
+        Ok(())
+    }
+
+    /// Checks the response to a request for approval, which is about the seal's next version.
+    fn approval_request(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
+        let (required, auditors) = self.book.oracle.audit.get(asset).cloned().unwrap_or_default();
+        let version = self.seals(asset, epoch).len();
+
+        check_equal("success", &actual["success"], &json!(required == 0))?;
+        check_equal(
+            "auditId",
+            &actual["auditId"],
+            &json!(audit_id(asset, epoch, version)),
+        )?;
+        let payload = [
+            ("want", json!(required)),
+            ("auditors", json!(auditors)),
+            ("version", json!(version)),
+        ];
+        check_fields(&actual["payload"], payload)
     }
 
     fn journal(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
@@ -247,6 +260,7 @@ impl<'a> Books<'a> {
             &actual["version"],
             &json!(newest.map(|seal| seal.version)),
         )?;
+
         let number = |name: &str| params[name].as_u64().and_then(|n| usize::try_from(n).ok());
         let all = self.statements(asset, epoch);
         let from = &all[number("offset").unwrap_or(0).min(all.len())..];
@@ -258,7 +272,8 @@ impl<'a> Books<'a> {
     fn flagged_statements(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
         let statements = self.statements(asset, epoch);
         check_statements(actual, statements)?;
-        let watermark = self.seals(asset, epoch).last().map_or(0, |seal| seal.watermark);
+
+        let watermark = self.watermark(asset, epoch);
         for (position, s) in statements.iter().enumerate() {
             check_fields(&actual[position], self.flags(asset, s, position < watermark))?;
         }
@@ -281,21 +296,20 @@ impl<'a> Books<'a> {
             params["assetId"].as_str().is_none_or(|wanted| wanted == asset)
                 && params["epoch"].as_u64().is_none_or(|wanted| wanted == epoch)
         };
-        let sealed = self.versions.iter().flat_map(|(asset, epochs)| {
-            let newest = epochs
-                .iter()
-                .filter_map(|(epoch, seals)| Some((*epoch, seals.last()?)));
-            newest.map(move |(epoch, seal)| (epoch, *asset, seal.watermark))
-        });
-        let mut sealed_journals: Vec<(u64, &str, usize)> = sealed
-            .filter(|(epoch, asset, _)| is_requested(asset, *epoch))
-            .collect();
+        let mut sealed_journals: Vec<(u64, &str)> = Vec::new();
+        for (asset, epochs) in &self.versions {
+            let requested = epochs.keys().filter(|epoch| is_requested(asset, **epoch));
+            sealed_journals.extend(requested.map(|epoch| (*epoch, *asset)));
+        }
         sealed_journals.sort_unstable();
-        let late = sealed_journals.into_iter().flat_map(|(epoch, asset, watermark)| {
+
+        let late = sealed_journals.into_iter().flat_map(|(epoch, asset)| {
+            let watermark = self.watermark(asset, epoch);
             let late = self.statements(asset, epoch).get(watermark..).unwrap_or_default();
             late.iter().map(move |statement| (asset, *statement))
         });
         let (assets, late): (Vec<&str>, Vec<&Statement>) = late.take(limit(params)).unzip();
+
         check_equal("whose", &json!(ids(actual, "assetId")), &json!(assets))?;
         check_statements(actual, &late)
     }
@@ -307,13 +321,14 @@ impl<'a> Books<'a> {
         let newest = epochs.rev().flat_map(|(_, statements)| statements.iter().rev());
         let newest: Vec<&Statement> = newest.take(NEWEST).copied().collect();
         check_statements(actual, &newest)?;
-        let pairs = newest.iter().zip(actual.as_array().into_iter().flatten());
-        pairs.into_iter().try_for_each(|(s, actual)| {
-            let watermark = self.seals(asset, s.epoch).last().map_or(0, |seal| seal.watermark);
-            let sealed = &self.statements(asset, s.epoch)[..watermark];
-            let is_sealed = sealed.iter().any(|sealed| std::ptr::eq(*sealed, *s));
-            check_fields(actual, self.flags(asset, s, is_sealed))
-        })
+
+        for (s, actual) in newest.into_iter().zip(items(actual)) {
+            // Two statements can be equal in all fields, so they are told apart by their addresses.
+            let sealed = &self.statements(asset, s.epoch)[..self.watermark(asset, s.epoch)];
+            let is_sealed = sealed.iter().any(|sealed| std::ptr::eq(*sealed, s));
+            check_fields(actual, self.flags(asset, s, is_sealed))?;
+        }
+        Ok(())
     }
 
     /// Returns the assets that `q` selects: by name, by `^` and a name prefix, or all of them if `q` is not a string.
@@ -360,7 +375,8 @@ impl<'a> Books<'a> {
             .take(limit(params))
             .collect();
         check_equal("the list", &json!(ids(actual, "assetId")), &json!(expected))?;
-        let mut assets = expected.into_iter().zip(actual.as_array().into_iter().flatten());
+
+        let mut assets = expected.into_iter().zip(items(actual));
         assets.try_for_each(|(asset, actual)| self.asset(asset, actual))
     }
 
@@ -376,19 +392,22 @@ impl<'a> Books<'a> {
             candidates.sort_by_key(|asset| Reverse(last(asset)));
         }
         candidates.truncate(NEWEST);
+
+        // A statement is in two journals, and can equal another in all fields. Its address identifies it.
         let mut open: BTreeSet<*const Statement> = BTreeSet::new();
-        for (asset, epochs) in candidates
-            .iter()
-            .filter_map(|asset| Some((*asset, self.journals.get(asset)?)))
-        {
-            let unsealed = epochs.iter().rev().map(|(epoch, statements)| {
-                let watermark = self.seals(asset, *epoch).last().map_or(0, |seal| seal.watermark);
-                &statements[watermark..]
-            });
+        for asset in candidates {
+            let Some(epochs) = self.journals.get(asset) else {
+                continue;
+            };
+            let unsealed = epochs
+                .iter()
+                .rev()
+                .map(|(epoch, statements)| &statements[self.watermark(asset, *epoch)..]);
             let searched = unsealed.filter(|statements| !statements.is_empty());
             let searched = searched.take(if asset == ROOT { 1 } else { NEWEST });
             open.extend(searched.flatten().map(|s| std::ptr::from_ref(*s)));
         }
+
         let newest_first = self.book.oracle.statements.iter().rev();
         let newest = newest_first.filter(|s| open.contains(&std::ptr::from_ref(*s)));
         check_statements(actual, &newest.take(NEWEST).collect::<Vec<_>>())
@@ -425,11 +444,12 @@ impl<'a> Books<'a> {
             .flat_map(|first| (0..n).map_while(|back| first.checked_sub(back)))
             .collect();
         check_equal("the epochs", &json!(ids(actual, "epoch")), &json!(newest))?;
-        let balances = actual.as_array().into_iter().flatten().zip(newest);
-        balances.into_iter().try_for_each(|(actual, epoch)| {
+
+        for (actual, epoch) in items(actual).iter().zip(newest) {
             check_equal("the time", &actual["time"], &json!(self.book.time(epoch)))?;
-            self.balance(asset, epoch, actual)
-        })
+            self.balance(asset, epoch, actual)?;
+        }
+        Ok(())
     }
 
     /// Checks a balance: the newest sealed version, or the open balance if there is no seal.
@@ -440,23 +460,28 @@ impl<'a> Books<'a> {
         }
     }
 
+    /// Checks the balance of a journal that has no seal.
     fn open(&self, asset: &str, epoch: u64, meaning: Energy, actual: &Value) -> Verdict {
         let statements = self.statements(asset, epoch);
         let (upstream_from, upstream_to) = self.book.oracle.upstreams(asset, epoch);
         let flows = Flows::of(asset, statements, &upstream_from, &upstream_to);
-        let (energy, co2) = (flows.outward.0 - flows.inward.0, flows.outward.1 - flows.inward.1);
-        // The sign of the residual that sealing would book selects the upstream. If it is zero, the sign of the upstream flow does.
-        let residual = energy + flows.upstream.0;
-        let draws = residual > 0 || (residual == 0 && flows.upstream.0 > 0);
+
+        let net_outflow = flows.outward.energy - flows.inward.energy;
+        let co2 = flows.outward.co2 - flows.inward.co2;
+        let residual = net_outflow + flows.upstream.energy;
         let energy = match meaning {
-            Energy::Net => energy,
-            Energy::Upstream => flows.upstream.0 + residual,
+            Energy::Net => net_outflow,
+            Energy::Upstream => flows.upstream.energy + residual,
         };
+
+        // The sign of the residual that sealing would book selects the upstream. If it is zero, the sign of the upstream flow does.
+        let draws = residual > 0 || (residual == 0 && flows.upstream.energy > 0);
         let (upstream, from, to) = if draws {
             (&upstream_from, upstream_from.as_str(), asset)
         } else {
             (&upstream_to, asset, upstream_to.as_str())
         };
+
         check_fields(
             actual,
             [
@@ -471,7 +496,7 @@ impl<'a> Books<'a> {
                 (
                     "clearing",
                     json!({
-                        "from": from, "to": to, "epoch": epoch, "energy": figure(residual), "co2eq": figure(co2 + flows.upstream.1),
+                        "from": from, "to": to, "epoch": epoch, "energy": figure(residual), "co2eq": figure(co2 + flows.upstream.co2),
                     }),
                 ),
                 ("peers", peers(asset, listed_statements(actual, statements))),
@@ -482,46 +507,35 @@ impl<'a> Books<'a> {
         check_statements(&actual["transactions"], listed_statements(actual, statements))
     }
 
+    /// Checks the balance of one version of a seal.
     fn sealed(&self, asset: &str, epoch: u64, version: usize, actual: &Value) -> Verdict {
-        let (seals, digests) = (self.seals(asset, epoch), self.book.versions(asset, epoch));
-        let (Some(seal), Some(digest)) = (seals.get(version), digests.get(version)) else {
+        let digests = self.book.versions(asset, epoch);
+        let Some((seal, digest)) = self.seals(asset, epoch).get(version).zip(digests.get(version)) else {
             return Err(format!("there is no version {version}"));
         };
+
+        // The statements that sealing itself booked are the last ones before the watermark.
         let all = self.statements(asset, epoch);
         let statements = &all[..seal.watermark.min(all.len())];
         let (before, closing) = statements.split_at(seal.watermark - seal.booked);
         let flows = Flows::of(asset, statements, &seal.upstream_from, &seal.upstream_to);
         let before_closing = Flows::of(asset, before, &seal.upstream_from, &seal.upstream_to);
-        let upstream = if flows.upstream.0 > 0 {
+
+        let upstream = if flows.upstream.energy > 0 {
             &seal.upstream_from
         } else {
             &seal.upstream_to
         };
-        // EAF's sign: towards the asset is positive.
-        let residual = closing
-            .iter()
-            .filter(|s| s.kind == "residual")
-            .map(|s| s.counts());
-        let co2: i128 = residual
-            .map(|(_, to, _, co2)| if to == asset { co2 } else { -co2 })
-            .sum();
+        let co2 = residual_co2(asset, closing);
         let (from, to) = match seal.residual {
             ..0 => (&seal.upstream_from, &seal.asset),
             _ => (&seal.asset, &seal.upstream_to),
         };
-        let contracts = seal.contracts.iter().map(|served| {
-            let mut item = json!({"contractId": served.contract, "energy": figure(served.energy)});
-            if let Some(total) = served.total {
-                item["total"] = figure(total);
-            }
-            if let Some(reason) = served.reason {
-                item["reason"] = json!(reason);
-            }
-            item
-        });
+        let contracts = seal.contracts.iter().map(served_contract);
         let previous = version
             .checked_sub(1)
             .map_or_else(|| hex(&[0; 32]), |v| hex(&digests[v]));
+
         check_fields(
             actual,
             [
@@ -536,8 +550,8 @@ impl<'a> Books<'a> {
                 ("position", figure(seal.position)),
                 ("standing", json!(seal.standing.map(figure))),
                 ("contracts", contracts.collect()),
-                ("energy", figure(flows.upstream.0)),
-                ("co2eq", figure(flows.upstream.1)),
+                ("energy", figure(flows.upstream.energy)),
+                ("co2eq", figure(flows.upstream.co2)),
                 ("upstream", json!(upstream)),
                 ("upstream_from", json!(seal.upstream_from)),
                 ("upstream_to", json!(seal.upstream_to)),
@@ -554,6 +568,7 @@ impl<'a> Books<'a> {
         flows.check(actual)?;
         check_omitted(actual, statements)?;
         check_statements(&actual["transactions"], listed_statements(actual, statements))?;
+
         let block = actual["block"]
             .as_u64()
             .and_then(|index| self.book.blocks.get(&index));
@@ -578,8 +593,10 @@ impl<'a> Books<'a> {
         let ids: Vec<&Value> = actual.iter().map(|contract| &contract["contractId"]).collect();
         let wanted: Vec<&String> = expected.iter().map(|contract| &contract.terms.id).collect();
         check_equal("the list", &json!(ids), &json!(wanted))?;
+
         for (contract, actual) in expected.into_iter().zip(actual) {
-            let (terms, version) = (&contract.terms, contract.terms_in(self.now()));
+            let terms = &contract.terms;
+            let version = contract.terms_in(self.now());
             check_fields(
                 actual,
                 [
@@ -626,6 +643,7 @@ impl<'a> Books<'a> {
                 ("balancerule", rule.into()),
             ],
         )?;
+
         self.book.metadata(asset).try_for_each(|(name, text)| {
             let value = serde_json::from_str(text).unwrap_or_else(|_| text.into());
             check_equal(name, &actual[name], &value)
@@ -639,17 +657,19 @@ fn limit(params: &Value) -> usize {
     limit.unwrap_or(1_000)
 }
 
+/// The items of a JSON array. Any other value has none.
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// One field of each item of a list.
 fn ids<'v>(list: &'v Value, field: &str) -> Vec<&'v Value> {
-    list.as_array()
-        .into_iter()
-        .flatten()
-        .map(|item| &item[field])
-        .collect()
+    items(list).iter().map(|item| &item[field]).collect()
 }
 
 /// Checks that statements are returned in full and in order. There may be tens of thousands, so no expected JSON is built.
 fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
-    let actual = actual.as_array().map_or(&[][..], Vec::as_slice);
+    let actual = items(actual);
     if actual.len() != expected.len() {
         return Err(format!(
             "has {} statements, expected {}",
@@ -657,14 +677,19 @@ fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
             expected.len()
         ));
     }
+
     let mut ids = BTreeSet::new();
     for (actual, s) in actual.iter().zip(expected) {
         if !is_statement(actual, s) {
             return Err(format!("has {actual}, expected {s}"));
         }
         // A statement that is late for two assets is listed once for each.
-        let of = actual["assetId"].as_str();
-        if !actual["id"].as_str().is_some_and(|id| ids.insert((of, id))) {
+        let asset = actual["assetId"].as_str();
+        let is_new = match actual["id"].as_str() {
+            Some(id) => ids.insert((asset, id)),
+            None => false,
+        };
+        if !is_new {
             return Err(format!("has {actual}, whose id is missing or duplicated"));
         }
     }
