@@ -1,8 +1,12 @@
-//! Sealing under rules 2 and 3 (docs/reference/rules.md, section 6): computes each posting's target and books the difference.
+//! Sealing under rules 2 and later (docs/reference/rules.md, sections 4 and 6): computes each posting's target and books the difference.
+//!
+//! - Statements are only ever appended. A posting that has too much is reduced by a statement in the other direction, marked `back`.
+//! - The allocation starts from the epoch's metered values and terms, and not from what sealing has booked in it before.
+//! - All of an asset's adjustments are computed before one is booked, so a refused seal books nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::allocation::{self, Community, Delivery, Flows, Mix};
+use super::allocation::{self, Community, Delivered, Delivery, Flows, Mix};
 use super::model::{
     Allocation, Contract, Deliveries, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
     Terms,
@@ -45,6 +49,23 @@ fn amount(s: &Statement) -> Mix {
     }
 }
 
+fn delivery(terms: &Terms) -> Delivery {
+    match terms.delivery.as_str() {
+        "as_available" => Delivery::AsAvailable,
+        "matched" => Delivery::Matched,
+        "firm" => Delivery::Firm,
+        _ => Delivery::Shared(terms.share.map(i128::from)),
+    }
+}
+
+/// Whether a statement's energy, CO2 and value are all within the limit of any figure.
+fn is_in_range(s: &Statement) -> bool {
+    let figures = [s.energy, s.co2, s.value.unwrap_or(0)];
+    figures
+        .iter()
+        .all(|figure| figure.unsigned_abs() <= LIMIT.unsigned_abs())
+}
+
 /// Adds up signed amounts by posting, in the order of first appearance. A meter may have thousands of labels.
 fn summed(amounts: impl Iterator<Item = (Posting, i128, Mix)>) -> Postings {
     let mut sums = BTreeMap::new();
@@ -52,11 +73,72 @@ fn summed(amounts: impl Iterator<Item = (Posting, i128, Mix)>) -> Postings {
         let (_, sum) = sums.entry(posting).or_insert((position, Mix::default()));
         sum.add(sign, mix);
     }
+
     let mut sums = Vec::from_iter(sums);
     sums.sort_unstable_by_key(|(_, (first, _))| *first);
     sums.into_iter()
         .map(|(posting, (_, sum))| (posting, sum))
         .collect()
+}
+
+/// An asset's `upstream_from` and `upstream_to` in an epoch.
+struct Upstreams {
+    from: String,
+    to: String,
+}
+
+/// The targets of an asset's residual postings, without those of 0 Wh.
+fn residual_targets(asset: &str, upstreams: &Upstreams, flows: Flows) -> Postings {
+    let residual = flows.residual_postings();
+
+    let mut targets = Postings::new();
+    for (from, to, label, target) in [
+        (asset, upstreams.from.as_str(), ".net", residual.net_from),
+        (asset, &upstreams.to, ".end", residual.end_to),
+        (&upstreams.to, asset, ".net", residual.net_to),
+        (&upstreams.from, asset, ".end", residual.end_from),
+    ] {
+        if target.energy != 0 {
+            targets.push((Posting::new(from, to, "residual", label), target));
+        }
+    }
+    targets
+}
+
+/// The targets of a contract's posting and of its counter, which takes the same energy out of the owner's trade with its upstream.
+fn trade_targets(
+    owner: &str,
+    upstreams: &Upstreams,
+    c: &Contract,
+    epoch: u64,
+    delivered: &Delivered,
+) -> [(Posting, Mix); 2] {
+    let id = &c.terms_in(epoch).id;
+    let partner = &c.terms.partner;
+    let counter = Mix {
+        energy: delivered.trade.energy,
+        co2: delivered.counter_co2,
+    };
+
+    if c.sells() {
+        [
+            (Posting::new(owner, partner, "contract", id), delivered.trade),
+            (Posting::new(&upstreams.to, owner, "counter", id), counter),
+        ]
+    } else {
+        [
+            (Posting::new(partner, owner, "contract", id), delivered.trade),
+            (Posting::new(owner, &upstreams.from, "counter", id), counter),
+        ]
+    }
+}
+
+/// The result of sealing each due asset once.
+#[derive(Default)]
+struct Pass {
+    seals: Vec<Seal>,
+    /// The assets whose seals were refused.
+    held: BTreeMap<String, Refused>,
 }
 
 /// Selects all postings, only the contract and counter postings, or only those with a market.
@@ -119,13 +201,20 @@ impl Oracle {
         delta.add(-1, current);
         let Mix { energy, co2 } = delta;
         let back = energy < 0;
-        let contract = Some(&posting.label_or_id)
-            .filter(|_| is_trade(posting.kind))
-            .and_then(|id| self.ppa(id)?.version(id));
+
+        let id = &posting.label_or_id;
+        let contract = if is_trade(posting.kind) {
+            self.ppa(id).and_then(|contract| contract.version(id))
+        } else {
+            None
+        };
+        let label = if contract.is_some() { ".ppa" } else { id };
+        // Both totals are rounded, and not their difference, so that the values of all adjustments add up to the amount owed.
         let value = |c: &Terms| match posting.kind {
             "contract" => c.value(target.energy) - c.value(current.energy),
             _ => 0,
         };
+
         let (from, to) = if back {
             (&posting.to, &posting.from)
         } else {
@@ -139,9 +228,7 @@ impl Oracle {
             co2: if back { co2.wrapping_neg() } else { co2 },
             back,
             kind: posting.kind,
-            label: contract
-                .map_or(posting.label_or_id.as_str(), |_| ".ppa")
-                .to_owned(),
+            label: label.to_owned(),
             meter: (posting.kind == "metered").then(|| by.to_owned()),
             closing: matches!(posting.kind, "residual" | "market").then(|| by.to_owned()),
             contract: contract.map(|c| c.id.clone()),
@@ -150,7 +237,9 @@ impl Oracle {
     }
 
     fn book_all(&mut self, statements: Vec<Statement>) {
-        statements.into_iter().for_each(|s| self.append(s));
+        for statement in statements {
+            self.append(statement);
+        }
     }
 
     // Totals.
@@ -158,9 +247,10 @@ impl Oracle {
     /// The (from, to) sides of a meter's statement, for energy that is fed in or drawn.
     pub(super) fn flow(&self, meter: &str, epoch: u64, fed_in: bool) -> (String, String) {
         let (from, to) = self.upstreams(meter, epoch);
-        match fed_in {
-            true => (meter.to_owned(), to),
-            false => (from, meter.to_owned()),
+        if fed_in {
+            (meter.to_owned(), to)
+        } else {
+            (from, meter.to_owned())
         }
     }
 
@@ -173,21 +263,24 @@ impl Oracle {
             energy: drawn.energy.abs(),
             co2: drawn.co2,
         };
-        let mut existing = self.postings(meter, epoch, |s| s.label == label && s.kind == "metered");
-        let is_first = existing.is_empty();
-        let current = existing.extract_if(.., |(other, _)| *other == posting).next();
-        let current = current.map(|(_, mix)| mix).unwrap_or_default();
-        let others = existing
-            .iter()
-            .map(|(other, current)| (other, *current, Mix::default()));
-        let adjustments = others.chain([(&posting, current, target)]);
-        let adjustments = adjustments
-            .filter_map(|(posting, current, target)| self.adjustment(meter, epoch, posting, current, target));
-        let mut booked: Vec<Statement> = adjustments.collect();
-        if is_first && booked.is_empty() {
-            // A first 0 under a label is booked as 0.
+
+        // The meter's other postings with this label are reversed first.
+        let existing = self.postings(meter, epoch, |s| s.label == label && s.kind == "metered");
+        let mut booked = Vec::new();
+        let mut current = Mix::default();
+        for (other, amount) in &existing {
+            if *other == posting {
+                current = *amount;
+            } else {
+                booked.extend(self.adjustment(meter, epoch, other, *amount, Mix::default()));
+            }
+        }
+
+        // The first total under a label is booked even if it is 0.
+        if existing.is_empty() || current != target {
             booked.push(self.difference(meter, epoch, &posting, current, target));
         }
+
         let is_sealed = |side: &String| !self.versions(side, epoch).is_empty();
         let is_late = booked.iter().any(|s| is_sealed(&s.from) || is_sealed(&s.to));
         let count = booked.len() as u64;
@@ -201,26 +294,34 @@ impl Oracle {
     fn flows(&self, asset: &str, statements: &[Statement]) -> Flows {
         let mut flows = Flows::default();
         for s in statements {
-            let own = s.meter.as_deref() == Some(asset);
-            if !own && self.booked_by(s) == Some(asset) {
+            // What the asset's own sealing booked follows from its flows, and is no part of them.
+            let is_own_meter = s.meter.as_deref() == Some(asset);
+            if !is_own_meter && self.booked_by(s) == Some(asset) {
                 continue;
             }
+
             let is_incoming = s.to == asset;
             if matches!(s.kind, "contract" | "market") {
                 let sign = if is_incoming { 1 } else { -1 };
                 flows.got.add(sign, amount(s));
                 continue;
             }
-            let is_reversal = (s.kind == "counter" || s.label == ".net") != s.back;
-            let (inward, outward) = match own {
-                true => (&mut flows.used, &mut flows.made),
-                false => (&mut flows.got, &mut flows.gave),
+
+            let (inward, outward) = if is_own_meter {
+                (&mut flows.used, &mut flows.made)
+            } else {
+                (&mut flows.got, &mut flows.gave)
             };
-            match (is_reversal, is_incoming) {
-                (false, true) => inward.add(1, amount(s)),
-                (false, false) => outward.add(1, amount(s)),
-                (true, true) => outward.add(-1, amount(s)),
-                (true, false) => inward.add(-1, amount(s)),
+
+            // A reversal reduces the flow of the opposite direction. Counters and netted residuals are reversals, unless they are
+            // taken back themselves.
+            let is_reversal = (s.kind == "counter" || s.label == ".net") != s.back;
+            if is_reversal {
+                let opposite = if is_incoming { outward } else { inward };
+                opposite.add(-1, amount(s));
+            } else {
+                let same = if is_incoming { inward } else { outward };
+                same.add(1, amount(s));
             }
         }
         flows
@@ -235,6 +336,7 @@ impl Oracle {
         if valid.is_empty() && self.fills(epoch).next().is_none() {
             return Some(Deliveries::default());
         }
+
         let community = self.community(epoch, &valid);
         let delivered = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::deal(&community),
@@ -253,35 +355,38 @@ impl Oracle {
     /// Checks the laws on what the contracts have booked in a completely sealed epoch.
     fn check_laws(&mut self, epoch: u64) {
         let valid = self.valid_contracts(epoch);
-        let ids: Vec<&String> = valid.iter().map(|c| &c.terms.id).collect();
-        let booked: Vec<i128> = ids.iter().map(|id| self.booked(id, Some(epoch))).collect();
+        let booked: Vec<i128> = valid
+            .iter()
+            .map(|c| self.booked(&c.terms.id, Some(epoch)))
+            .collect();
         let allocate = |community: &Community| {
             quantities::allocate(community)
                 .iter()
                 .map(|delivered| delivered.trade.energy)
                 .collect()
         };
-        let violations = laws::check(&self.community(epoch, &valid), &booked, allocate).into_iter();
-        // A message begins with `asset` or `contract` and its number, which is replaced by its id.
-        let with_id = |what: &str| {
-            let (kind, rest) = what.split_once(' ')?;
-            let (number, rest) = rest.split_once(' ')?;
-            let number: usize = number.parse().ok()?;
-            let id = match kind {
-                "asset" => self.assets.iter().nth(number)?,
-                _ => ids.get(number)?,
-            };
-            Some(format!("{kind} {id} {rest}"))
-        };
-        let describe = |(law, what): (_, String)| {
-            format!(
-                "epoch {epoch} breaks law {law}: {}",
-                with_id(&what).unwrap_or(what)
-            )
-        };
-        let violations: Vec<String> = violations.map(describe).collect();
-        self.law_checks += ids.len() as u64;
+
+        let mut violations = Vec::new();
+        for (law, what) in laws::check(&self.community(epoch, &valid), &booked, allocate) {
+            let what = self.with_id(&what, &valid).unwrap_or(what);
+            violations.push(format!("epoch {epoch} breaks law {law}: {what}"));
+        }
+
+        self.law_checks += booked.len() as u64;
         self.law_violations.extend(violations);
+    }
+
+    /// A law's message begins with `asset` or `contract` and its index. Replaces that index by the id.
+    fn with_id(&self, message: &str, valid: &[&Contract]) -> Option<String> {
+        let (kind, rest) = message.split_once(' ')?;
+        let (index, rest) = rest.split_once(' ')?;
+        let index: usize = index.parse().ok()?;
+
+        let id = match kind {
+            "asset" => self.assets.iter().nth(index)?,
+            _ => &valid.get(index)?.terms.id,
+        };
+        Some(format!("{kind} {id} {rest}"))
     }
 
     /// Builds the allocation's input for an epoch.
@@ -294,11 +399,14 @@ impl Oracle {
             used: vec![Mix::default(); assets.len()],
             ..Community::default()
         };
+
+        // The root is not among the assets, so it has no index.
         for asset in &assets {
             let (from, to) = self.upstreams(asset, epoch);
             community.upstream_from.push(index_of(&from));
             community.upstream_to.push(index_of(&to));
         }
+
         for s in self.of_epoch(epoch) {
             let Some(meter) = s.meter.as_ref().and_then(index_of) else {
                 continue;
@@ -313,8 +421,9 @@ impl Oracle {
             };
             column[meter].add(sign, amount(s));
         }
+
         for c in valid {
-            let (Some(owner), Some(partner)) = (index_of(&c.terms.asset), index_of(&c.terms.partner)) else {
+            let Some((owner, partner)) = index_of(&c.terms.asset).zip(index_of(&c.terms.partner)) else {
                 continue;
             };
             let elsewhere = self.booked(&c.terms.id, None) - self.booked(&c.terms.id, Some(epoch));
@@ -322,12 +431,7 @@ impl Oracle {
                 owner,
                 partner,
                 sells: c.sells(),
-                delivery: match c.terms.delivery.as_str() {
-                    "as_available" => Delivery::AsAvailable,
-                    "matched" => Delivery::Matched,
-                    "firm" => Delivery::Firm,
-                    _ => Delivery::Shared(c.terms.share.map(i128::from)),
-                },
+                delivery: delivery(&c.terms),
                 priority: *c.priority.at(epoch),
                 age: c.age,
                 load_min: c.terms.load_min.into(),
@@ -349,70 +453,58 @@ impl Oracle {
         booked: &Postings,
         part: Part,
     ) -> Postings {
-        let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
-        let mut targets = Postings::new();
+        let (from, to) = self.upstreams(asset, epoch);
+        let upstreams = Upstreams { from, to };
+
+        // The part of a fill that its member really delivered or consumed.
         let backed = allocated.backed.get(asset).copied().unwrap_or_default();
         let fill = self
             .fills(epoch)
             .find(|fill| backed.energy > 0 && fill.placed.asset == asset);
+
+        let mut targets = Postings::new();
         if part == Part::All {
-            let metered = booked.iter().filter(|(posting, _)| posting.kind == "metered");
-            targets = summed(metered.map(|(posting, mix)| {
-                let (from, to) = self.flow(asset, epoch, posting.from == asset);
-                let posting = Posting::new(&from, &to, posting.kind, &posting.label_or_id);
-                (posting, 1, *mix)
-            }));
+            targets = self.metered_targets(asset, epoch, booked);
+
+            // The flows exclude the member's own market statements, so the backed part is added here.
             let mut flows = self.flows(asset, &self.journal(asset, epoch));
-            flows.got.add(fill.map_or(0, |fill| fill.bought.signum()), backed);
-            let residual = flows.residual_postings();
-            let residual = [
-                (asset, upstream_from.as_str(), ".net", residual.net_from),
-                (asset, &upstream_to, ".end", residual.end_to),
-                (&upstream_to, asset, ".net", residual.net_to),
-                (&upstream_from, asset, ".end", residual.end_from),
-            ];
-            let postings = residual.into_iter().filter(|(.., mix)| mix.energy != 0);
-            targets.extend(
-                postings.map(|(from, to, label, mix)| (Posting::new(from, to, "residual", label), mix)),
-            );
+            if let Some(fill) = fill {
+                flows.got.add(fill.bought.signum(), backed);
+            }
+            targets.extend(residual_targets(asset, &upstreams, flows));
         }
+
         for c in self.valid_merit_order(asset, epoch) {
-            let (id, partner) = (c.terms_in(epoch).id.as_str(), c.terms.partner.as_str());
-            let Some(delivered) = allocated
-                .contracts
-                .get(&c.terms.id)
-                .filter(|delivered| delivered.trade.energy != 0)
-            else {
-                continue;
-            };
-            let counter = Mix {
-                co2: delivered.counter_co2,
-                ..delivered.trade
-            };
-            let [trade_sides, counter_sides] = match c.sells() {
-                true => [(asset, partner), (&upstream_to, asset)],
-                false => [(partner, asset), (asset, &upstream_from)],
-            };
-            targets.push((
-                Posting::new(trade_sides.0, trade_sides.1, "contract", id),
-                delivered.trade,
-            ));
-            targets.push((
-                Posting::new(counter_sides.0, counter_sides.1, "counter", id),
-                counter,
-            ));
+            if let Some(delivered) = allocated.contracts.get(&c.terms.id)
+                && delivered.trade.energy != 0
+            {
+                targets.extend(trade_targets(asset, &upstreams, c, epoch, delivered));
+            }
         }
-        targets.extend(fill.map(|fill| {
+
+        if let Some(fill) = fill {
             let market = fill.placed.market.as_str();
-            let (from, to) = if fill.bought > 0 {
-                (market, asset)
+            let posting = if fill.bought > 0 {
+                Posting::new(market, asset, "market", ".market")
             } else {
-                (asset, market)
+                Posting::new(asset, market, "market", ".market")
             };
-            (Posting::new(from, to, "market", ".market"), backed)
-        }));
+            targets.push((posting, backed));
+        }
+
         targets.retain(|(posting, _)| part.includes(posting.kind));
         targets
+    }
+
+    /// The booked metered amounts, each moved to the upstream that the meter now has in the epoch.
+    fn metered_targets(&self, meter: &str, epoch: u64, booked: &Postings) -> Postings {
+        let metered = booked.iter().filter(|(posting, _)| posting.kind == "metered");
+        summed(metered.map(|(posting, mix)| {
+            let fed_in = posting.from == meter;
+            let (from, to) = self.flow(meter, epoch, fed_in);
+            let moved = Posting::new(&from, &to, posting.kind, &posting.label_or_id);
+            (moved, 1, *mix)
+        }))
     }
 
     /// The adjustments that bring an asset's postings to their targets, those of obsolete postings first.
@@ -425,22 +517,22 @@ impl Oracle {
     ) -> Result<Vec<Statement>, Refused> {
         let booked = self.postings(asset, epoch, |s| part.includes(s.kind));
         let targets = self.targets(asset, epoch, allocated, &booked, part);
+        let mut adjustments = Vec::new();
+
         let targeted = BTreeSet::from_iter(targets.iter().map(|(posting, _)| posting));
+        for (posting, current) in &booked {
+            if !targeted.contains(posting) {
+                adjustments.extend(self.adjustment(asset, epoch, posting, *current, Mix::default()));
+            }
+        }
+
         let amounts: BTreeMap<_, _> = booked.iter().map(|(posting, mix)| (posting, *mix)).collect();
-        let obsolete = booked.iter().filter(|(posting, _)| !targeted.contains(posting));
-        let obsolete = obsolete
-            .map(|(posting, current)| self.adjustment(asset, epoch, posting, *current, Mix::default()));
-        let others = targets.iter().map(|(posting, target)| {
+        for (posting, target) in &targets {
             let current = amounts.get(posting).copied().unwrap_or_default();
-            self.adjustment(asset, epoch, posting, current, *target)
-        });
-        let adjustments: Vec<Statement> = obsolete.chain(others).flatten().collect();
-        let figures = |s: &Statement| [s.energy, s.co2, s.value.unwrap_or(0)];
-        if adjustments
-            .iter()
-            .flat_map(figures)
-            .any(|figure| figure.unsigned_abs() > LIMIT.unsigned_abs())
-        {
+            adjustments.extend(self.adjustment(asset, epoch, posting, current, *target));
+        }
+
+        if !adjustments.iter().all(is_in_range) {
             return Err("out_of_range".into());
         }
         Ok(adjustments)
@@ -448,10 +540,18 @@ impl Oracle {
 
     /// Whether an asset is due: it has statements past its watermark, or a posting differs from its target.
     pub(super) fn is_due(&self, asset: &str, epoch: u64, allocated: &Allocation) -> bool {
-        let adjustments = |allocated| self.adjustments(asset, epoch, allocated, Part::All);
-        let needs_adjustment =
-            |allocated| adjustments(allocated).map_or(true, |adjustments| !adjustments.is_empty());
-        self.is_open(asset, epoch) || allocated.as_ref().is_some_and(needs_adjustment)
+        if self.is_open(asset, epoch) {
+            return true;
+        }
+        let Some(allocated) = allocated else {
+            return false;
+        };
+
+        match self.adjustments(asset, epoch, allocated, Part::All) {
+            Ok(adjustments) => !adjustments.is_empty(),
+            // An adjustment that is out of range is a difference too.
+            Err(_) => true,
+        }
     }
 
     /// Books an asset's adjustments, and returns a seal in which only the residual, position, standing and contracts are set.
@@ -463,17 +563,33 @@ impl Oracle {
     ) -> Result<Seal, Refused> {
         let unsealed_flows = self.flows(asset, &self.unsealed(asset, epoch));
         let standing = self.flows(asset, &self.journal(asset, epoch)).standing();
+
+        // The seal lists what each contract has booked since the previous version, so the adjustments must be booked first.
         self.book_all(self.adjustments(asset, epoch, allocated, Part::All)?);
+        let contracts = self.served_contracts(asset, epoch, allocated);
+
+        Ok(Seal {
+            residual: unsealed_flows.residual(),
+            position: unsealed_flows.standing(),
+            standing: Some(standing),
+            contracts,
+            ..Seal::default()
+        })
+    }
+
+    /// The contracts of an asset's next seal: the valid ones in merit order, and then, oldest first, those that were reversed because
+    /// they are no longer valid.
+    fn served_contracts(&self, asset: &str, epoch: u64, allocated: &Deliveries) -> Vec<Served> {
         let mut booked: BTreeMap<String, i128> = BTreeMap::new();
         for s in self.unsealed(asset, epoch) {
-            if let Some(id) = s
-                .contract
-                .clone()
-                .filter(|_| s.kind == "contract" && self.booked_by(&s) == Some(asset))
+            if let Some(id) = &s.contract
+                && s.kind == "contract"
+                && self.booked_by(&s) == Some(asset)
             {
-                *booked.entry(id).or_default() += if s.back { -s.energy } else { s.energy };
+                *booked.entry(id.clone()).or_default() += if s.back { -s.energy } else { s.energy };
             }
         }
+
         let mut contracts: Vec<Served> = Vec::new();
         for c in self.valid_merit_order(asset, epoch) {
             let delivered = allocated.contracts.get(&c.terms.id);
@@ -484,6 +600,7 @@ impl Oracle {
                 reason: delivered.and_then(|delivered| delivered.reason),
             });
         }
+
         let mut ended: Vec<(String, i128)> = booked.into_iter().filter(|(_, energy)| *energy != 0).collect();
         ended.sort_by_key(|(id, _)| self.created.iter().position(|known| known == id));
         contracts.extend(ended.into_iter().map(|(contract, energy)| Served {
@@ -492,82 +609,108 @@ impl Oracle {
             total: Some(0),
             reason: Some("ended"),
         }));
-        Ok(Seal {
-            residual: unsealed_flows.residual(),
-            position: unsealed_flows.standing(),
-            standing: Some(standing),
-            contracts,
-            ..Seal::default()
-        })
+        contracts
     }
 
+    /// Seals everything that is due in an epoch, or only the asset `under` and those below it.
     pub(super) fn seal_epoch_v2(
         &mut self,
         epoch: u64,
         under: Option<&str>,
         allocated: &Allocation,
     ) -> Sealed {
+        // The trades come first. A trade that was booked after its partner's seal would be late for that partner.
         self.book_trades(epoch, under, allocated);
+
+        // After a backdated change of a rule, a seal can make an asset due again that has had its turn.
         let mut seals = Vec::new();
-        loop {
-            let (mut created, mut held) = (Vec::new(), BTreeMap::new());
-            let mut remaining = self.due_and_above(epoch, under, allocated);
-            let ready = |oracle: &Oracle, remaining: &BTreeSet<String>, asset: &String| {
-                let below = oracle.downstream(asset, epoch);
-                !below.iter().any(|below| remaining.contains(below))
-            };
-            while let Some(next) = remaining
-                .iter()
-                .find(|asset| ready(self, &remaining, asset))
-                .cloned()
-            {
-                remaining.remove(&next);
-                if self.is_due(&next, epoch, allocated) {
-                    match self.close(&next, epoch, allocated) {
-                        Ok(seal) => created.push(seal),
-                        Err(code) => drop(held.insert(next, code)),
-                    }
-                }
+        let held = loop {
+            let pass = self.seal_due_assets(epoch, under, allocated);
+            if pass.seals.is_empty() {
+                break pass.held;
             }
-            if created.is_empty() {
-                if under.is_none()
-                    && held.is_empty()
-                    && !seals.is_empty()
-                    && self.rules_of(epoch) >= Rules::Three
-                {
-                    self.check_laws(epoch);
-                }
-                return (seals, held.into_iter().collect());
-            }
-            seals.extend(created);
+            seals.extend(pass.seals);
+        };
+
+        // Rules 2 can break the laws, and so can an epoch that is only partly sealed.
+        let is_completely_sealed = under.is_none() && held.is_empty();
+        if is_completely_sealed && !seals.is_empty() && self.rules_of(epoch) >= Rules::Three {
+            self.check_laws(epoch);
         }
+        (seals, held.into_iter().collect())
+    }
+
+    /// Step 2 of sealing an epoch: seals each asset that is due, or becomes due because one below it is sealed.
+    fn seal_due_assets(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) -> Pass {
+        let mut pass = Pass::default();
+        let mut remaining = self.due_and_above(epoch, under, allocated);
+        while let Some(asset) = self.next_to_seal(&remaining, epoch) {
+            remaining.remove(&asset);
+            if !self.is_due(&asset, epoch, allocated) {
+                continue;
+            }
+
+            match self.close(&asset, epoch, allocated) {
+                Ok(seal) => pass.seals.push(seal),
+                Err(code) => {
+                    pass.held.insert(asset, code);
+                }
+            }
+        }
+        pass
+    }
+
+    /// The first remaining asset by id whose direct downstream assets have all had their turn.
+    fn next_to_seal(&self, remaining: &BTreeSet<String>, epoch: u64) -> Option<String> {
+        let is_ready = |asset: &&String| {
+            let below = self.downstream(asset, epoch);
+            !below.iter().any(|below| remaining.contains(below))
+        };
+        remaining.iter().find(is_ready).cloned()
     }
 
     /// Step 1 of sealing an epoch: books each owner's trades, in order of the age of its oldest contract, and then the fills.
     fn book_trades(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) {
+        let Some(allocated) = allocated else {
+            return;
+        };
+
+        for owner in self.owners_by_age(epoch, under) {
+            self.book_part(&owner, epoch, allocated, Part::Trades);
+        }
+
+        let members = self.fills(epoch).map(|fill| fill.placed.asset.clone());
+        let members: Vec<String> = members
+            .filter(|member| self.is_inside(member, under, epoch))
+            .collect();
+        for member in members {
+            self.book_part(&member, epoch, allocated, Part::Market);
+        }
+    }
+
+    /// The owners of contracts, valid or not, in the scope of `under`. They are ordered by their oldest contracts.
+    fn owners_by_age(&self, epoch: u64, under: Option<&str>) -> Vec<String> {
         let mut by_age: Vec<&Contract> = self.contracts.values().collect();
         by_age.sort_by_key(|c| c.age);
+
         let mut owners: Vec<String> = Vec::new();
         for c in by_age {
             if !owners.contains(&c.terms.asset) && self.is_inside(&c.terms.asset, under, epoch) {
                 owners.push(c.terms.asset.clone());
             }
         }
-        let mut steps = Vec::from_iter(owners.into_iter().map(|owner| (owner, Part::Trades)));
-        let members = self
-            .fills(epoch)
-            .map(|fill| (fill.placed.asset.clone(), Part::Market));
-        steps.extend(members.filter(|(member, _)| self.is_inside(member, under, epoch)));
-        for (owner, part) in steps {
-            let Some(allocated) = allocated
-                .as_ref()
-                .filter(|_| self.approved(&owner, epoch).is_ok())
-            else {
-                continue;
-            };
-            // If an adjustment is out of range, nothing is booked here, and the owner is held when its turn to be sealed comes.
-            let adjustments = self.adjustments(&owner, epoch, allocated, part);
-            self.book_all(adjustments.unwrap_or_default());
+        owners
+    }
+
+    /// Books the adjustments to some of an asset's postings, unless it lacks an approval.
+    fn book_part(&mut self, asset: &str, epoch: u64, allocated: &Deliveries, part: Part) {
+        if self.approved(asset, epoch).is_err() {
+            return;
+        }
+
+        // If an adjustment is out of range, nothing is booked here, and the asset is held when its turn to be sealed comes.
+        if let Ok(adjustments) = self.adjustments(asset, epoch, allocated, part) {
+            self.book_all(adjustments);
         }
     }
 
@@ -578,13 +721,15 @@ impl Oracle {
             .assets
             .iter()
             .filter(|a| inside(a) && self.is_due(a, epoch, allocated));
-        let (mut members, mut stack) = (BTreeSet::new(), due.cloned().collect::<Vec<_>>());
+
+        let mut found = BTreeSet::new();
+        let mut stack: Vec<String> = due.cloned().collect();
         while let Some(asset) = stack.pop() {
-            if members.insert(asset.clone()) {
+            if found.insert(asset.clone()) {
                 let above = <[String; 2]>::from(self.upstreams(&asset, epoch));
                 stack.extend(above.into_iter().filter(|above| *above != ROOT && inside(above)));
             }
         }
-        members
+        found
     }
 }

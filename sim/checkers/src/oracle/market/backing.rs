@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::oracle::allocation::{Allocator, Community, Delivered, Mix, buyer, firm, round_div, seller};
+use crate::oracle::allocation::{
+    Allocator, Community, Delivered, MarketDelivery, Mix, buyer, firm, round_div, seller,
+};
 use crate::oracle::model::{Oracle, ROOT, Rules};
 use crate::oracle::orders::{MarketTerms, Position};
 
@@ -45,8 +47,16 @@ impl Oracle {
                 .map(|surplus| -sign * surplus)
                 .fold(fill.bought.abs(), i128::min)
                 .max(0);
-            let co2 = all.market_co2(member, sign > 0, energy);
-            all.from_markets.push((member, sign, Mix { energy, co2 }));
+            let co2 = if sign > 0 {
+                all.market_purchase_co2(member, energy)
+            } else {
+                all.market_sale_co2(member, energy)
+            };
+            all.from_markets.push(MarketDelivery {
+                member,
+                sign,
+                amount: Mix { energy, co2 },
+            });
             metered.from_markets.clone_from(&all.from_markets);
             backed.insert(fill.placed.asset.clone(), Mix { energy, co2 });
         }
