@@ -39,6 +39,7 @@ impl Disk {
     fn last_index(&self) -> Option<u64> {
         self.last_entry().map(|id| id.index)
     }
+
     /// Whether the disk has the entry, either in its log or covered by a snapshot.
     fn holds(&self, id: LogId) -> bool {
         self.covered.is_some_and(|covered| id.index <= covered) || self.entries.get(&id.index) == Some(&id)
