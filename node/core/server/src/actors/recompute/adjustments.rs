@@ -1,28 +1,32 @@
-//! Under rules 2: the targets of an asset's lines, and the statements that bring the lines to their targets.
+//! Under rules 2: the targets of an asset's postings, and the statements that bring the postings to their targets.
+//!
+//! Statements are never changed, so a first seal and a correction work alike: each books the target minus what is booked already.
+//! Nothing here changes the shadow ledger.
 
 use std::sync::LazyLock;
 
+use allocation::Delivered;
 use allocation::flows::EnergyCo2;
 use ledger::model::contract::Direction;
 use ledger::model::merit_order::value;
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::{Epoch, GramsCo2, MicroCurrency, Statement, StatementId, Wh};
 
-use super::account::{Account, Change, Line, Lines, Subject};
+use super::account::{Account, Change, Posting, Postings, Subject};
 use super::allocation_cache::Allocation;
 use super::asset_numbers::AssetNum;
-use super::rules_version::Rules;
+use super::rules_version::{Rules, Upstreams};
 use super::shadow_ledger::ShadowLedger;
-use super::terms::Ages;
+use super::terms::{Ages, ContractState};
 
-/// An adjusting statement and the change it makes to its line.
+/// An adjusting statement and the change it makes to its posting.
 #[derive(Debug)]
 pub(super) struct Adjustment {
     pub(super) statement: Statement,
     pub(super) change: Change,
 }
 
-/// The subset of an asset's lines to consider.
+/// The subset of an asset's postings to consider.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Part {
     All,
@@ -32,7 +36,18 @@ pub(super) enum Part {
     Fill,
 }
 
+impl Part {
+    fn includes(self, subject: Subject) -> bool {
+        match self {
+            Part::All => true,
+            Part::Trades => matches!(subject, Subject::Contract(_) | Subject::Counter(_)),
+            Part::Fill => subject == Subject::Market,
+        }
+    }
+}
+
 impl ShadowLedger {
+    /// An asset's account; an empty one if it has none.
     pub(super) fn account(&self, asset: AssetNum, epoch: Epoch) -> &Account {
         static NOTHING: LazyLock<Account> = LazyLock::new(Account::default);
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
@@ -40,7 +55,7 @@ impl ShadowLedger {
         account.unwrap_or(&NOTHING)
     }
 
-    pub(super) fn upstreams(&self, asset: AssetNum, epoch: Epoch) -> [AssetNum; 2] {
+    pub(super) fn upstreams(&self, asset: AssetNum, epoch: Epoch) -> Upstreams {
         Rules::Two.upstreams(self.terms.links_in(asset, epoch))
     }
 
@@ -48,89 +63,63 @@ impl ShadowLedger {
     pub(super) fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Ages {
         let mut valid = self.terms.served(asset, epoch);
         valid.sort_by_key(|age| {
-            let owned = self.terms.contract(*age);
-            let sells = owned.contract.terms.direction == Direction::To;
-            (sells, owned.priority_in(epoch), *age)
+            let state = self.terms.contract(*age);
+            let sells = state.contract.terms.direction == Direction::To;
+            (sells, state.priority_in(epoch), *age)
         });
         valid
     }
 
-    /// The adjustments for an asset's lines, without ids. Reversals of obsolete lines come first.
+    /// The adjustments for an asset's postings, without ids. Reversals of obsolete postings come first.
     pub(super) fn adjustments(
         &self,
-        deal: &Allocation,
+        allocation: &Allocation,
         asset: AssetNum,
         epoch: Epoch,
         part: Part,
-        valid: &[u32],
+        merit_order: &[u32],
     ) -> Result<Vec<Adjustment>, String> {
         let account = self.account(asset, epoch);
-        let [upstream_from, upstream_to] = self.upstreams(asset, epoch);
-        let mut should = Lines::default();
-        let backed = deal.backed(asset).filter(|_| part != Part::Trades);
-        if part == Part::All {
-            for (line, has) in account.lines.iter() {
-                let Subject::Metered(_) = line.subject else {
-                    continue;
-                };
-                // Metered energy belongs on the line to the upstream that now applies to the epoch, even if it was booked with another.
-                let [from, to] = match line.from == asset {
-                    true => [asset, upstream_to],
-                    false => [upstream_from, asset],
-                };
-                should.add(Line { from, to, ..*line }, *has);
-            }
-            let mut flows = account.figures(asset);
-            if let Some((line, mix)) = backed {
-                flows.got += if line.to == asset { mix } else { -mix };
-            }
-            let closed = flows.close();
-            let residuals = [
-                (asset, upstream_from, true, closed.net_out),
-                (asset, upstream_to, false, closed.end_out),
-                (upstream_to, asset, true, closed.net_in),
-                (upstream_from, asset, false, closed.end_in),
-            ];
-            for (from, to, net, mix) in residuals.into_iter().filter(|(.., mix)| mix.energy != 0) {
-                let subject = Subject::Residual { net };
-                should.add(Line { from, to, subject }, mix);
-            }
-        }
-        for age in valid.iter().copied() {
-            let dealt = deal.get(age);
-            if dealt.energy == 0 {
-                continue;
-            }
-            let owned = self.terms.contract(age);
-            let version = owned.version_in(epoch);
-            let [trade, counter] = match owned.contract.terms.direction {
-                Direction::To => [(asset, owned.partner), (upstream_to, asset)],
-                Direction::From => [(owned.partner, asset), (asset, upstream_from)],
-            };
-            for ((from, to), subject, co2) in [
-                (trade, Subject::Contract(version), dealt.co2),
-                (counter, Subject::Counter(version), dealt.counter_co2),
-            ] {
-                should.add(Line { from, to, subject }, EnergyCo2::new(dealt.energy, co2));
-            }
-        }
-        if let Some((line, mix)) = backed {
-            should.add(line, mix);
-        }
-        let looked_at = |subject| match part {
-            Part::All => true,
-            Part::Trades => matches!(subject, Subject::Contract(_) | Subject::Counter(_)),
-            Part::Fill => subject == Subject::Market,
+        let upstreams = self.upstreams(asset, epoch);
+        let backed = if part == Part::Trades {
+            None
+        } else {
+            allocation.backed(asset)
         };
-        let gone = account.lines.iter().map(|(line, _)| *line);
-        let gone = gone.filter(|line| looked_at(line.subject) && should.has(line).is_none());
-        let gone = gone.map(|line| (line, EnergyCo2::default()));
-        let mut made = Vec::new();
-        for (line, should) in gone.chain(should.iter().copied()) {
-            let has = account.lines.has(&line).unwrap_or_default();
-            made.extend(self.adjustment(asset, epoch, &line, has, should)?);
+
+        // The order of the targets is that of the statements, and so decides their ids.
+        let mut targets = Postings::default();
+        if part == Part::All {
+            add_metered_targets(&mut targets, account, asset, upstreams);
+            add_residual_targets(&mut targets, account, asset, upstreams, backed);
         }
-        Ok(made)
+        for age in merit_order {
+            let contract = self.terms.contract(*age);
+            add_contract_targets(
+                &mut targets,
+                contract,
+                allocation.get(*age),
+                asset,
+                upstreams,
+                epoch,
+            );
+        }
+        if let Some((posting, amount)) = backed {
+            targets.add(posting, amount);
+        }
+
+        let mut adjustments = Vec::new();
+        for (posting, booked) in account.postings.iter() {
+            let is_obsolete = part.includes(posting.subject) && targets.amount(posting).is_none();
+            if is_obsolete {
+                adjustments.extend(self.adjustment(asset, epoch, posting, *booked, EnergyCo2::default())?);
+            }
+        }
+        for (posting, target) in targets.iter() {
+            let booked = account.postings.amount(posting).unwrap_or_default();
+            adjustments.extend(self.adjustment(asset, epoch, posting, booked, *target)?);
+        }
+        Ok(adjustments)
     }
 
     /// The adjusting statement (target minus booked), or `None` if they are equal.
@@ -138,68 +127,61 @@ impl ShadowLedger {
         &self,
         asset: AssetNum,
         epoch: Epoch,
-        line: &Line,
-        has: EnergyCo2,
-        should: EnergyCo2,
+        posting: &Posting,
+        booked: EnergyCo2,
+        target: EnergyCo2,
     ) -> Result<Option<Adjustment>, String> {
-        let more = should - has;
-        if more == EnergyCo2::default() {
+        let difference = target - booked;
+        if difference == EnergyCo2::default() {
             return Ok(None);
         }
-        let mut made = self.made(asset, epoch, line, more)?;
-        if let (Kind::Contract { value: worth, .. }, Subject::Contract(version)) =
-            (&mut made.statement.kind, line.subject)
+        let mut adjustment = self.adjustment_by(asset, epoch, posting, difference)?;
+
+        if let Kind::Contract {
+            value: added_value, ..
+        } = &mut adjustment.statement.kind
+            && let Subject::Contract(version) = posting.subject
         {
+            // Value the two totals and not their difference, so that rounding errors don't add up over corrections.
             let terms = self.terms.terms_of(version);
-            let more = value(terms, should.energy) - value(terms, has.energy);
-            *worth = MicroCurrency::new(more).map_err(|error| error.to_string())?;
+            let difference = value(terms, target.energy) - value(terms, booked.energy);
+            *added_value = MicroCurrency::new(difference).map_err(|error| error.to_string())?;
         }
-        Ok(Some(made))
+        Ok(Some(adjustment))
     }
 
-    /// A statement for one of `asset`'s lines, without id and value. Negative energy makes it a reversal.
-    pub(super) fn made(
+    /// A statement that changes one of `asset`'s postings by an amount, without id and value. Negative energy makes it a reversal.
+    pub(super) fn adjustment_by(
         &self,
         asset: AssetNum,
         epoch: Epoch,
-        line: &Line,
-        mix: EnergyCo2,
+        posting: &Posting,
+        mut amount: EnergyCo2,
     ) -> Result<Adjustment, String> {
         let change = Change {
-            line: *line,
-            by: asset,
-            mix,
+            posting: *posting,
+            owner: asset,
+            amount,
         };
-        let back = mix.energy < 0;
-        let (from, to, mix) = match back {
-            true => (line.to, line.from, -mix),
-            false => (line.from, line.to, mix),
-        };
-        let by = if from == asset {
+
+        // A statement's energy is never negative, so a reversal runs the other way.
+        let Posting {
+            mut from,
+            mut to,
+            subject,
+        } = *posting;
+        let is_reversal = amount.energy < 0;
+        if is_reversal {
+            std::mem::swap(&mut from, &mut to);
+            amount = -amount;
+        }
+
+        let owner_side = if from == asset {
             MeterSide::From
         } else {
             MeterSide::To
         };
-        let contract = |version: u32| self.terms.terms_of(version).id.clone();
-        let kind = match line.subject {
-            Subject::Metered(label) => {
-                let book = self.books.get(&epoch);
-                let label = book.map(|book| book.label_of(label).clone());
-                Kind::Metered {
-                    meter: by,
-                    label: label.ok_or("the epoch has no statements")?,
-                }
-            }
-            Subject::Residual { net } => Kind::Closing { by, net },
-            Subject::Market => Kind::Market { member: by },
-            Subject::Contract(version) => Kind::Contract {
-                contract: contract(version),
-                value: MicroCurrency::ZERO,
-            },
-            Subject::Counter(version) => Kind::Counter {
-                contract: contract(version),
-            },
-        };
+        let kind = self.kind_of(subject, owner_side, epoch)?;
         let statement = Statement {
             id: StatementId {
                 index: 0,
@@ -208,11 +190,127 @@ impl ShadowLedger {
             from: self.names.name(from).clone(),
             to: self.names.name(to).clone(),
             epoch,
-            energy: Wh::new(mix.energy).map_err(|error| error.to_string())?,
-            co2eq: GramsCo2::new(mix.co2).map_err(|error| error.to_string())?,
+            energy: Wh::new(amount.energy).map_err(|error| error.to_string())?,
+            co2eq: GramsCo2::new(amount.co2).map_err(|error| error.to_string())?,
             kind,
-            back,
+            back: is_reversal,
         };
         Ok(Adjustment { statement, change })
+    }
+
+    /// The kind of a statement with this subject. A contract's value is left at zero.
+    fn kind_of(&self, subject: Subject, owner_side: MeterSide, epoch: Epoch) -> Result<Kind, String> {
+        let contract = |version: u32| self.terms.terms_of(version).id.clone();
+        Ok(match subject {
+            Subject::Metered(label) => {
+                let book = self.books.get(&epoch).ok_or("the epoch has no statements")?;
+                Kind::Metered {
+                    meter: owner_side,
+                    label: book.label_of(label).clone(),
+                }
+            }
+            Subject::Residual { net } => Kind::Closing { by: owner_side, net },
+            Subject::Market => Kind::Market { member: owner_side },
+            Subject::Contract(version) => Kind::Contract {
+                contract: contract(version),
+                value: MicroCurrency::ZERO,
+            },
+            Subject::Counter(version) => Kind::Counter {
+                contract: contract(version),
+            },
+        })
+    }
+}
+
+/// Metered energy belongs on the posting with the upstream that now applies to the epoch, even if it was booked with another.
+fn add_metered_targets(targets: &mut Postings, account: &Account, asset: AssetNum, upstreams: Upstreams) {
+    for (posting, booked) in account.postings.iter() {
+        if !matches!(posting.subject, Subject::Metered(_)) {
+            continue;
+        }
+
+        let target = if posting.from == asset {
+            Posting {
+                to: upstreams.to,
+                ..*posting
+            }
+        } else {
+            Posting {
+                from: upstreams.from,
+                to: asset,
+                ..*posting
+            }
+        };
+        targets.add(target, *booked);
+    }
+}
+
+/// What other assets have booked with this one is netted against its own metered flow, and the rest is passed upstream.
+fn add_residual_targets(
+    targets: &mut Postings,
+    account: &Account,
+    asset: AssetNum,
+    upstreams: Upstreams,
+    backed: Option<(Posting, EnergyCo2)>,
+) {
+    // The asset owns its fill, but that counts like another asset's contract with it.
+    let mut flows = account.figures(asset);
+    if let Some((fill, amount)) = backed {
+        flows.got += if fill.to == asset { amount } else { -amount };
+    }
+    let residual = flows.close();
+
+    let mut add = |from, to, subject, amount: EnergyCo2| {
+        if amount.energy != 0 {
+            targets.add(Posting { from, to, subject }, amount);
+        }
+    };
+    let netted = Subject::Residual { net: true };
+    let passed_on = Subject::Residual { net: false };
+    add(asset, upstreams.from, netted, residual.net_out);
+    add(asset, upstreams.to, passed_on, residual.end_out);
+    add(upstreams.to, asset, netted, residual.net_in);
+    add(upstreams.from, asset, passed_on, residual.end_in);
+}
+
+/// A contract has two postings: the delivery, and a counter that takes the same energy out of the owner's exchange with its upstream.
+fn add_contract_targets(
+    targets: &mut Postings,
+    state: &ContractState,
+    delivered: Delivered,
+    owner: AssetNum,
+    upstreams: Upstreams,
+    epoch: Epoch,
+) {
+    if delivered.energy == 0 {
+        return;
+    }
+
+    let version = state.version_in(epoch);
+    let mut add = |from, to, subject, co2| {
+        targets.add(
+            Posting { from, to, subject },
+            EnergyCo2::new(delivered.energy, co2),
+        );
+    };
+    match state.contract.terms.direction {
+        Direction::To => {
+            add(owner, state.partner, Subject::Contract(version), delivered.co2);
+            add(
+                upstreams.to,
+                owner,
+                Subject::Counter(version),
+                delivered.counter_co2,
+            );
+        }
+        Direction::From => {
+            add(state.partner, owner, Subject::Contract(version), delivered.co2);
+            add(
+                owner,
+                upstreams.from,
+                Subject::Counter(version),
+                delivered.counter_co2,
+            );
+        }
     }
 }

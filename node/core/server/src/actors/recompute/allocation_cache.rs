@@ -1,4 +1,6 @@
 //! Computes what an epoch's contracts and fills deliver from the shadow ledger's accounts, and caches the latest result.
+//!
+//! The cache changes no result: a new metered value updates the cached allocation, and a change of any other input drops it.
 
 use std::sync::Arc;
 
@@ -6,14 +8,14 @@ use allocation::flows::EnergyCo2;
 use allocation::{Components, Contract, Delivered, Flow, IncrementalAllocation, ROOT, Values};
 use ledger::Epoch;
 use ledger::base::radix_map::RadixMap;
-use ledger::model::contract::{Delivery, Direction};
+use ledger::model::contract::{self, Delivery, Direction};
 use ledger::model::merit_order::cap;
 
-use super::account::{Accounts, Change, Line, Subject, flow};
+use super::account::{Accounts, Change, Posting, Subject, flow};
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 use super::markets::{Markets, NetFill};
 use super::rules_version::Rules;
-use super::terms::Terms;
+use super::terms::{ContractState, Terms};
 
 /// The deliveries of an epoch's valid contracts and fills.
 #[derive(Clone, Debug, Default)]
@@ -23,8 +25,15 @@ pub(crate) struct Allocation {
     parts: IncrementalAllocation,
     /// The column index of each asset that has a contract, a fill, an upstream or a downstream.
     places: RadixMap<u32>,
-    /// Each member's fill, and its position among the allocation's.
-    fills: RadixMap<Option<(usize, NetFill)>>,
+    /// Each member's fill.
+    fills: RadixMap<Option<IndexedFill>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct IndexedFill {
+    /// The fill's position among those of the allocation.
+    place: usize,
+    fill: NetFill,
 }
 
 impl Allocation {
@@ -39,23 +48,31 @@ impl Allocation {
         delivered.copied().unwrap_or_default()
     }
 
-    /// The line between a member and its market, and the backed part of its fill; `None` if nothing is backed.
-    pub(super) fn backed(&self, member: AssetNum) -> Option<(Line, EnergyCo2)> {
-        let (place, fill) = (*self.fills.get(member)?)?;
+    /// The posting between a member and its market, and the backed part of its fill; `None` if nothing is backed.
+    pub(super) fn backed(&self, member: AssetNum) -> Option<(Posting, EnergyCo2)> {
+        let IndexedFill { place, fill } = (*self.fills.get(member)?)?;
         let backed = self
             .parts
             .backed()
             .get(place)
             .filter(|backed| backed.energy != 0)?;
-        let (from, to) = match fill.energy > 0 {
-            true => (fill.market, member),
-            false => (member, fill.market),
-        };
+
         let subject = Subject::Market;
-        Some((
-            Line { from, to, subject },
-            EnergyCo2::new(backed.energy, backed.co2),
-        ))
+        let is_purchase = fill.energy > 0;
+        let posting = if is_purchase {
+            Posting {
+                from: fill.market,
+                to: member,
+                subject,
+            }
+        } else {
+            Posting {
+                from: member,
+                to: fill.market,
+                subject,
+            }
+        };
+        Some((posting, EnergyCo2::new(backed.energy, backed.co2)))
     }
 }
 
@@ -65,8 +82,8 @@ pub(crate) struct AllocationCache {
     latest: Option<(Epoch, Arc<Allocation>)>,
     /// The allocation's components, reused for epochs with the same terms and assets.
     components: Arc<Components>,
-    /// Metered changes since the terms changed or the cache was last [paid for](Self::pay).
-    credit: usize,
+    /// The metered changes since the terms changed, or since [`Self::take_new_values`] last succeeded.
+    new_values: usize,
 }
 
 impl AllocationCache {
@@ -85,39 +102,47 @@ impl AllocationCache {
         self.latest.take_if(|(known, _)| *known != epoch);
     }
 
-    /// Records a changed line in this epoch. Only metered lines affect the allocation.
+    /// Records a changed posting in this epoch. Only metered postings affect the allocation.
     pub(crate) fn changed(&mut self, epoch: Epoch, change: &Change) {
-        if !matches!(change.line.subject, Subject::Metered(_)) {
+        if !matches!(change.posting.subject, Subject::Metered(_)) {
             return;
         }
-        self.credit = self.credit.saturating_add(1);
-        let Some((_, deal)) = self.latest.as_mut().filter(|(known, _)| *known == epoch) else {
+        self.new_values = self.new_values.saturating_add(1);
+
+        let Some((_, allocation)) = self.latest.as_mut().filter(|(known, _)| *known == epoch) else {
             return;
         };
-        let (more, nothing) = (flow(change.mix), Flow::default());
-        let [made, used] = match change.line.from == change.by {
-            true => [more, nothing],
-            false => [nothing, more],
+        // An asset without a column has no effect on any contract or fill.
+        let Some(place) = allocation.places.get(change.owner).copied() else {
+            return;
         };
-        if let Some(place) = deal.places.get(change.by).copied() {
-            Arc::make_mut(deal).parts.add_metered(place, made, used);
+
+        let parts = &mut Arc::make_mut(allocation).parts;
+        let is_feed_in = change.posting.from == change.owner;
+        if is_feed_in {
+            parts.add_metered(place, flow(change.amount), Flow::default());
+        } else {
+            parts.add_metered(place, Flow::default(), flow(change.amount));
         }
     }
 
-    /// Spends the credit if there were at least `cost` changes.
-    pub(super) fn pay(&mut self, cost: usize) -> bool {
-        let is_affordable = self.credit >= cost;
-        if is_affordable {
-            self.credit = 0;
+    /// Whether at least `count` metered values have changed. If so, counting starts again.
+    pub(super) fn take_new_values(&mut self, count: usize) -> bool {
+        let has_enough = self.new_values >= count;
+        if has_enough {
+            self.new_values = 0;
         }
-        is_affordable
+        has_enough
     }
 
     /// Allocates the components whose values are complete, or all if no more values are expected.
-    pub(super) fn allocate_ready(&mut self, all: bool) {
-        let Some((_, deal)) = &mut self.latest else { return };
-        let parts = &mut Arc::make_mut(deal).parts;
-        if all {
+    pub(super) fn allocate_ready(&mut self, arrival: Arrival) {
+        let Some((_, allocation)) = &mut self.latest else {
+            return;
+        };
+        let parts = &mut Arc::make_mut(allocation).parts;
+
+        if arrival == Arrival::Finished {
             parts.release_all();
         }
         while parts.next_ready().is_some() {
@@ -126,7 +151,14 @@ impl AllocationCache {
     }
 }
 
-/// The allocation's input, with assets as column indices.
+/// Whether more values are expected for an epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Arrival {
+    Ongoing,
+    Finished,
+}
+
+/// The assets in the allocation's input, which refers to them by column index.
 #[derive(Default)]
 struct Columns {
     assets: Vec<AssetNum>,
@@ -134,6 +166,7 @@ struct Columns {
 }
 
 impl Columns {
+    /// An asset's column index, which is assigned on first use.
     fn place(&mut self, asset: AssetNum) -> u32 {
         if asset == ROOT_NUM {
             return ROOT;
@@ -145,6 +178,51 @@ impl Columns {
         *self.places.entry(asset) = place;
         self.assets.push(asset);
         place
+    }
+
+    /// The allocation's input for a contract, whose version in force in the epoch is `agreed`.
+    fn contract(
+        &mut self,
+        age: u32,
+        state: &ContractState,
+        agreed: &contract::Terms,
+        epoch: Epoch,
+    ) -> Contract {
+        Contract {
+            owner: self.place(state.owner),
+            partner: self.place(state.partner),
+            direction: match agreed.direction {
+                Direction::To => allocation::Direction::To,
+                Direction::From => allocation::Direction::From,
+            },
+            delivery: match agreed.delivery {
+                Delivery::AsAvailable => allocation::Delivery::AsAvailable,
+                Delivery::Matched => allocation::Delivery::Matched,
+                Delivery::Firm => allocation::Delivery::Firm,
+                Delivery::Shared { share: None } => allocation::Delivery::SharedByNeed,
+                Delivery::Shared { share: Some(share) } => allocation::Delivery::SharedByKey(share),
+            },
+            priority: state.priority_in(epoch),
+            age: u64::from(age),
+            load_min: agreed.load_min.get(),
+            price: agreed.price.get(),
+        }
+    }
+
+    /// Adds all assets that have an upstream, and writes the upstreams of every column into `input`.
+    fn add_upstreams(&mut self, terms: &Terms, epoch: Epoch, input: &mut allocation::Terms) {
+        for asset in terms.with_upstreams() {
+            self.place(asset);
+        }
+
+        // `place` appends new assets to the list, so the loop reaches all ancestors.
+        let mut next = 0;
+        while let Some(asset) = self.assets.get(next).copied() {
+            let upstreams = Rules::Two.upstreams(terms.links_in(asset, epoch));
+            input.upstream_from.push(self.place(upstreams.from));
+            input.upstream_to.push(self.place(upstreams.to));
+            next += 1;
+        }
     }
 }
 
@@ -158,11 +236,11 @@ impl AllocationCache {
         markets: &Markets,
         accounts: Option<&Accounts>,
     ) -> Result<Arc<Allocation>, String> {
-        let deal = self.select(epoch, rules, terms, markets, accounts)?;
-        if !deal.parts.is_current() {
-            Arc::make_mut(deal).parts.refresh();
+        let allocation = self.select(epoch, rules, terms, markets, accounts)?;
+        if !allocation.parts.is_current() {
+            Arc::make_mut(allocation).parts.refresh();
         }
-        Ok(Arc::clone(deal))
+        Ok(Arc::clone(allocation))
     }
 
     /// Makes this epoch's allocation the cached one, without allocating anything.
@@ -174,94 +252,77 @@ impl AllocationCache {
         markets: &Markets,
         accounts: Option<&Accounts>,
     ) -> Result<&mut Arc<Allocation>, String> {
-        let deal = match self.latest.take().filter(|(known, _)| *known == epoch) {
-            Some((_, deal)) => deal,
+        let allocation = match self.latest.take().filter(|(known, _)| *known == epoch) {
+            Some((_, allocation)) => allocation,
             None => Arc::new(self.compute(epoch, rules, terms, markets, accounts)?),
         };
-        Ok(&mut self.latest.insert((epoch, deal)).1)
+        Ok(&mut self.latest.insert((epoch, allocation)).1)
     }
 
+    /// Builds an epoch's allocation from its terms, fills and metered values. Its deliveries are computed on demand.
     fn compute(
         &mut self,
         epoch: Epoch,
         rules: Rules,
-        all_terms: &Terms,
+        terms: &Terms,
         markets: &Markets,
         accounts: Option<&Accounts>,
     ) -> Result<Allocation, String> {
-        let valid = all_terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
+        let valid = terms.contracts().filter(|(_, state)| state.served_in(epoch));
         let valid: Vec<_> = valid.collect();
         if valid.is_empty() && markets.fills(epoch).next().is_none() {
             return Ok(Allocation::default());
         }
-        let (mut columns, mut terms) = (Columns::default(), allocation::Terms::default());
+
+        let mut columns = Columns::default();
+        let mut input = allocation::Terms::default();
         let mut values = Values {
             epoch: epoch.get(),
             ..Values::default()
         };
-        for (age, owned) in &valid {
-            let agreed = all_terms.terms_of(owned.version_in(epoch));
-            terms.contracts.push(Contract {
-                owner: columns.place(owned.owner),
-                partner: columns.place(owned.partner),
-                direction: match agreed.direction {
-                    Direction::To => allocation::Direction::To,
-                    Direction::From => allocation::Direction::From,
-                },
-                delivery: match agreed.delivery {
-                    Delivery::AsAvailable => allocation::Delivery::AsAvailable,
-                    Delivery::Matched => allocation::Delivery::Matched,
-                    Delivery::Firm => allocation::Delivery::Firm,
-                    Delivery::Shared { share: None } => allocation::Delivery::SharedByNeed,
-                    Delivery::Shared { share: Some(share) } => allocation::Delivery::SharedByKey(share),
-                },
-                priority: owned.priority_in(epoch),
-                age: u64::from(*age),
-                load_min: agreed.load_min.get(),
-                price: agreed.price.get(),
-            });
-            let elsewhere = owned.contract.balanced - all_terms.booked_in(*age, epoch);
-            let cap = cap(agreed, 0, elsewhere);
+        for (age, state) in &valid {
+            let agreed = terms.terms_of(state.version_in(epoch));
+            input.contracts.push(columns.contract(*age, state, agreed, epoch));
+
+            // The epoch is allocated from scratch, so only the bookings of other epochs count against a contract's cap.
+            let booked_elsewhere = state.contract.balanced - terms.booked_in(*age, epoch);
+            let cap = cap(agreed, 0, booked_elsewhere);
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
-        let (mut fills, mut by_member) = (Vec::new(), RadixMap::default());
+
+        let mut fills = Vec::new();
+        let mut by_member = RadixMap::default();
         for fill in markets.fills(epoch) {
-            *by_member.entry(fill.member) = Some((fills.len(), fill));
+            let place = fills.len();
+            *by_member.entry(fill.member) = Some(IndexedFill { place, fill });
             fills.push(allocation::Fill {
                 asset: columns.place(fill.member),
                 market: fill.market,
                 energy: fill.energy,
             });
         }
-        for asset in all_terms.with_upstreams() {
-            columns.place(asset);
-        }
-        // Add each asset's upstreams. `place` appends new assets to the list, so the loop reaches all ancestors.
-        let mut place = 0;
-        while let Some(asset) = columns.assets.get(place).copied() {
-            let [from, to] = Rules::Two
-                .upstreams(all_terms.links_in(asset, epoch))
-                .map(|upstream| columns.place(upstream));
-            terms.upstream_from.push(from);
-            terms.upstream_to.push(to);
-            place += 1;
-        }
+
+        // This comes last, because the assets of contracts and fills need their upstreams too.
+        columns.add_upstreams(terms, epoch, &mut input);
         values.made = vec![Flow::default(); columns.assets.len()];
         values.used = values.made.clone();
+
         let procedure = match rules {
             Rules::One | Rules::Two => allocation::Rules::Two,
             Rules::Three | Rules::Five => allocation::Rules::Three,
         };
-        let mut parts = IncrementalAllocation::cached(&mut self.components, terms, &values)
+        let mut parts = IncrementalAllocation::cached(&mut self.components, input, &values)
             .and_then(|parts| parts.under(procedure).with_fills(fills))
             .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?
             .backed_by_contracts(rules >= Rules::Five);
+
         for (asset, account) in accounts.into_iter().flat_map(Accounts::iter) {
             if let Some(place) = columns.places.get(asset) {
                 let [made, used] = account.values(asset);
                 parts.add_metered(*place, made, used);
             }
         }
+
         Ok(Allocation {
             ages: valid.iter().map(|(age, _)| *age).collect(),
             parts,

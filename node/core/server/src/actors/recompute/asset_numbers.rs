@@ -54,6 +54,7 @@ impl AssetNumbers {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }
+
         // Names of 2^32 assets would not fit into memory.
         let next = AssetNum::try_from(self.names.len()).expect("less than 2^32 names");
         self.names.push(name.clone());

@@ -1,11 +1,17 @@
 //! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
+//!
+//! The events come in a fixed order: first the clearings, and then for each accepted action its bookings or changes of terms, followed
+//! by its seals. Each step consumes the events that it has checked, and none may be left at the end.
 
 use std::sync::Arc;
 
 use ledger::base::radix_map::RadixMap;
 use ledger::log::event::Sealed;
 use ledger::market::Placed;
-use ledger::{Action, Applied, Body, Digest, Entry, Envelope, Event, Outcome, Refusal, StatementId};
+use ledger::model::seal::SealRef;
+use ledger::{
+    Action, Applied, AssetId, Body, Digest, Entry, Envelope, Epoch, Event, Outcome, Refusal, StatementId,
+};
 
 use super::asset_numbers::AssetNum;
 use super::event_check;
@@ -31,39 +37,39 @@ impl ShadowLedger {
         if let Some(contradiction) = event_check::contradiction(entry, applied) {
             return Err(contradiction);
         }
-        let mut refusals = applied
-            .answers
-            .iter()
-            .filter_map(|answer| answer.outcome.refusal());
-        if let Some(failed) = refusals.find(|refusal| matches!(refusal, Refusal::DealFailed { .. })) {
-            return Err(failed.to_string());
-        }
-        let claimed = applied.events.iter();
-        let claimed = claimed.filter(|event| !matches!(event, Event::AssetAdded { .. }));
-        let seals = applied.block.as_ref().map_or(0, |header| header.count as usize);
+        check_no_allocation_failed(applied)?;
+
+        let claimed_seals = applied.block.as_ref().map_or(0, |header| header.count as usize);
         let mut cursor = EntryCursor {
             next: StatementId {
                 index: applied.index,
                 position: 0,
             },
-            claimed: claimed.collect::<Vec<_>>().into_iter().peekable(),
-            seals: PendingSeals::new(seals, smallest_batch),
+            claimed: events_to_check(applied).into_iter().peekable(),
+            seals: PendingSeals::new(claimed_seals, smallest_batch),
             hand_out,
         };
+
         if let Some(rules) = event_check::first_rules(entry, applied) {
+            // `contradiction` has checked the event for this.
             cursor.claimed.next();
             self.take(Event::RulesAdopted { rules })?;
         }
+
+        // Advance the time first, because it decides which books are due to clear.
         self.markets.advance(entry.at, applied.now);
-        self.clearings(&mut cursor, &entry.body)?;
+        self.recompute_clearings(&mut cursor, &entry.body)?;
+
         for (envelope, outcome) in event_check::accepted(entry, applied) {
             let action = &envelope.action;
+            // A meter's direction decides which way its values are booked, so it comes before them.
             if action.books_values() {
                 self.fix_directions(&mut cursor)?;
             }
-            self.act(&mut cursor, action, envelope)?;
-            self.seals_of(&mut cursor, action, outcome)?;
+            self.apply_action(&mut cursor, action, envelope)?;
+            self.recompute_seals(&mut cursor, action, outcome)?;
         }
+
         match cursor.claimed.next() {
             None => Ok(cursor.seals),
             Some(event) => Err(format!(
@@ -90,7 +96,7 @@ impl ShadowLedger {
     }
 
     /// Recomputes the clearings with which an entry begins, and checks that the ledger made exactly these.
-    fn clearings(&mut self, cursor: &mut EntryCursor<'_>, body: &Body) -> Result<(), String> {
+    fn recompute_clearings(&mut self, cursor: &mut EntryCursor<'_>, body: &Body) -> Result<(), String> {
         if matches!(body, Body::Envelopes { .. } | Body::Tick {} | Body::Jump {}) {
             for cleared in self.markets.clear_due(self.cluster) {
                 expect_cleared(&cleared, cursor.claimed.next())?;
@@ -98,6 +104,7 @@ impl ShadowLedger {
                 self.keep_fills(&cleared);
             }
         }
+
         match cursor.claimed.peek() {
             Some(Event::Cleared(claim)) => Err(format!(
                 "clearing of {}/{}: the ledger made it, and it is not due",
@@ -108,7 +115,7 @@ impl ShadowLedger {
     }
 
     /// Recomputes the seals of an accepted action, and checks that none is missing.
-    fn seals_of(
+    fn recompute_seals(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         action: &Action,
@@ -116,44 +123,57 @@ impl ShadowLedger {
     ) -> Result<(), String> {
         match (action, outcome) {
             (Action::Seal { asset, epoch } | Action::Correct { asset, epoch }, _) => {
-                let claim = next_seal(cursor)
-                    .filter(|claim| (&claim.seal.asset, claim.seal.epoch) == (asset, *epoch));
+                let claim = next_seal_of(cursor, asset, *epoch);
                 let claim = claim.ok_or_else(|| format!("the ledger omitted the seal of {asset}/{epoch}"))?;
-                self.seal(cursor, claim)?;
+                self.recompute_seal(cursor, claim)?;
             }
             (Action::Settle { .. }, Outcome::Settled { autoseals, .. }) => {
-                for seal in autoseals
-                    .iter()
-                    .filter_map(|autoseal| autoseal.result.as_ref().ok())
-                {
+                for autoseal in autoseals {
+                    // A refused automatic seal has no effect.
+                    let Ok(seal) = &autoseal.result else { continue };
+
                     let claim = next_seal(cursor).filter(|claim| claim.seal.id() == *seal);
                     let claim = claim.ok_or_else(|| format!("the ledger omitted the seal {seal}"))?;
-                    self.seal(cursor, claim)?;
+                    self.recompute_seal(cursor, claim)?;
                 }
             }
             (Action::SealEpoch { epoch, under }, Outcome::EpochSealed { seals, .. }) => {
-                let mut sealed = RadixMap::default();
-                for seal in seals.iter() {
-                    let claim = next_seal(cursor)
-                        .filter(|claim| (&claim.seal.asset, claim.seal.epoch) == (&seal.asset, *epoch));
-                    let claim = claim.ok_or_else(|| format!("the ledger omitted the seal {seal}"))?;
-                    sealed.entry(self.seal(cursor, claim)?);
-                }
-                self.check_nothing_omitted(*epoch, under.as_ref(), &sealed, cursor.next())?;
-                // Drop an empty book. The ledger has none for this epoch, so no eviction would ever remove it.
-                if self.books.get(epoch).is_some_and(|book| book.is_empty()) {
-                    self.books.remove(epoch);
-                } else if let Some(book) = self.books.get_mut(epoch) {
-                    book.trim();
-                }
+                self.recompute_epoch_seals(cursor, *epoch, under.as_ref(), seals)?;
             }
             _ => {}
         }
         Ok(())
     }
 
+    /// Recomputes the seals that the outcome of a `sealEpoch` lists, and checks that no other one was due.
+    fn recompute_epoch_seals(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        epoch: Epoch,
+        under: Option<&AssetId>,
+        seals: &[SealRef],
+    ) -> Result<(), String> {
+        let mut sealed_assets = RadixMap::default();
+        for seal in seals {
+            let claim = next_seal_of(cursor, &seal.asset, epoch);
+            let claim = claim.ok_or_else(|| format!("the ledger omitted the seal {seal}"))?;
+            let asset = self.recompute_seal(cursor, claim)?;
+            sealed_assets.entry(asset);
+        }
+
+        self.check_nothing_omitted(epoch, under, &sealed_assets, cursor.next_id())?;
+
+        // Drop an empty book. The ledger has none for this epoch, so no eviction would ever remove it.
+        if self.books.get(&epoch).is_some_and(|book| book.is_empty()) {
+            self.books.remove(&epoch);
+        } else if let Some(book) = self.books.get_mut(&epoch) {
+            book.trim();
+        }
+        Ok(())
+    }
+
     /// Applies an accepted action, except for its seals.
-    fn act(
+    fn apply_action(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         action: &Action,
@@ -162,26 +182,34 @@ impl ShadowLedger {
         match action {
             Action::Settle { settlements } => {
                 for settlement in settlements {
-                    self.settled(cursor, settlement)?;
+                    self.book_settlement(cursor, settlement)?;
                 }
             }
+
             Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
                 for item in action.items() {
-                    self.act(cursor, &item, envelope)?;
+                    self.apply_action(cursor, &item, envelope)?;
                 }
             }
             Action::ProposeContract { .. } | Action::ConfirmContract { .. } => {
                 if let Some(effect) = action.contract_effect() {
-                    self.act(cursor, &effect, envelope)?;
+                    self.apply_action(cursor, &effect, envelope)?;
                 }
             }
+
             Action::Revoke { grant } => {
-                let is_covered = |event: &&Event| matches!(event, Event::LinkEnded { upstream, .. } if grant.scope.contains(upstream));
+                // A revocation may end links, but only those to an upstream within the revoked scope.
+                let is_covered = |event: &&Event| match event {
+                    Event::LinkEnded { upstream, .. } => grant.scope.contains(upstream),
+                    _ => false,
+                };
                 while let Some(event) = cursor.claimed.next_if(is_covered) {
-                    self.agree(action, event)?;
+                    self.change_terms(action, event)?;
                 }
             }
+
             Action::AdmitMembers { market, assets } => {
+                // The members are taken from the log, so the event is only skipped.
                 cursor
                     .claimed
                     .next_if(|event| matches!(event, Event::Admitted { .. }));
@@ -193,31 +221,35 @@ impl ShadowLedger {
                     self.markets.place(&list.market, list.epoch, placed)?;
                 }
             }
-            Action::SettleRoster { batch } => self.batch(cursor, batch)?,
+
+            Action::SettleRoster { batch } => self.book_roster_batch(cursor, batch)?,
             Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. } => {
                 for total in totals {
-                    self.total(cursor, total)?;
+                    self.book_total(cursor, total)?;
                 }
             }
             Action::UpdateReading {
                 meter, time, reading, ..
-            } => self.read(cursor, meter, (*time, *reading))?,
+            } => self.book_reading(cursor, meter, *time, *reading)?,
             Action::SetRosterTotals { batch } => {
                 for total in self.expand_batch(batch)? {
-                    self.total(cursor, &total)?;
+                    self.book_total(cursor, &total)?;
                 }
             }
+
             Action::SealEpoch { epoch, under } => {
-                if self.touch(*epoch)? >= Rules::Two {
-                    self.trades(cursor, *epoch, under.as_ref())?;
+                if self.load_epoch(*epoch)? >= Rules::Two {
+                    self.book_trades(cursor, *epoch, under.as_ref())?;
                 }
             }
+
+            // Any other action changes terms, or nothing that seals depend on. `contradiction` has reported missing events already.
             _ => {
                 for place in 0..event_check::event_count(action) {
                     let matches =
                         |event: &&Event| event_check::describes(action, place, &envelope.signer, event);
                     if let Some(event) = cursor.claimed.next_if(matches) {
-                        self.agree(action, event)?;
+                        self.change_terms(action, event)?;
                     }
                 }
             }
@@ -225,14 +257,16 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// Records a change of terms.
-    fn agree(&mut self, action: &Action, event: &Event) -> Result<(), String> {
+    /// Records the change of terms that an event of this action describes.
+    fn change_terms(&mut self, action: &Action, event: &Event) -> Result<(), String> {
         self.allocations.forget();
+
         if let (Action::ReplaceContract { replacement }, Event::ContractReplaced { ppa, terms }) =
             (action, event)
         {
             self.terms.check_version(replacement, ppa, terms)?;
         }
+
         match event {
             Event::ContractSetFrom { contract, valid_from } => {
                 if matches!(action, Action::AddContract { .. }) {
@@ -250,19 +284,48 @@ impl ShadowLedger {
     }
 
     /// Recomputes a seal and returns the number of its asset.
-    fn seal(&mut self, cursor: &mut EntryCursor<'_>, claim: &Arc<Sealed>) -> Result<AssetNum, String> {
-        let (asset, epoch) = (&claim.seal.asset, claim.seal.epoch);
+    fn recompute_seal(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        claim: &Arc<Sealed>,
+    ) -> Result<AssetNum, String> {
+        let asset = &claim.seal.asset;
+        let epoch = claim.seal.epoch;
         let number = self.names.number(asset);
-        let sealed = match self.touch(epoch)? {
+
+        let result = match self.load_epoch(epoch)? {
             Rules::One => self.seal_v1(cursor, number, claim),
             Rules::Two | Rules::Three | Rules::Five => self.seal_v2(cursor, number, claim),
         };
-        sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
+        result.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
         Ok(number)
     }
 }
 
-/// The ledger's next event, if it is a seal.
+/// Fails if the ledger refused an action because its allocation failed, which no valid state can cause.
+fn check_no_allocation_failed(applied: &Applied) -> Result<(), String> {
+    for answer in &applied.answers {
+        if let Some(refusal @ Refusal::DealFailed { .. }) = answer.outcome.refusal() {
+            return Err(refusal.to_string());
+        }
+    }
+    Ok(())
+}
+
+/// An entry's events without `AssetAdded`: the shadow ledger numbers an asset when it first meets it.
+fn events_to_check(applied: &Applied) -> Vec<&Event> {
+    let events = applied.events.iter();
+    events
+        .filter(|event| !matches!(event, Event::AssetAdded { .. }))
+        .collect()
+}
+
+/// Consumes the ledger's next event, and returns it if it is a seal of this asset and epoch.
+fn next_seal_of<'a>(cursor: &mut EntryCursor<'a>, asset: &AssetId, epoch: Epoch) -> Option<&'a Arc<Sealed>> {
+    next_seal(cursor).filter(|claim| claim.seal.asset == *asset && claim.seal.epoch == epoch)
+}
+
+/// Consumes the ledger's next event, and returns it if it is a seal.
 fn next_seal<'a>(cursor: &mut EntryCursor<'a>) -> Option<&'a Arc<Sealed>> {
     match cursor.claimed.next()? {
         Event::Sealed(claim) => Some(claim),

@@ -12,7 +12,7 @@ use ledger::model::balance::Balance;
 use ledger::model::statement::Label;
 use ledger::{Digest, Epoch, PublicKey, Statement};
 
-use super::account::Accounts;
+use super::account::{Accounts, OpenSides};
 use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
 use super::rules_version::Rules;
 use super::statements::{Row, Statements};
@@ -23,7 +23,7 @@ pub(crate) struct SealedPart {
     /// The version of the newest seal.
     pub(crate) version: u32,
     /// The balance up to its watermark.
-    pub(crate) sealed: Balance,
+    pub(crate) balance: Balance,
     /// `None` while the newest seal is being hashed, which ends with the entry that made it.
     pub(crate) hashes: Option<Hashes>,
 }
@@ -41,7 +41,7 @@ pub(crate) struct Hashes {
 #[derive(Clone, Debug, Default)]
 struct Journal {
     open: OpenPart,
-    past: Option<Box<SealedPart>>,
+    sealed_part: Option<Box<SealedPart>>,
 }
 
 /// The numbers of a journal's statements past the watermark.
@@ -101,10 +101,15 @@ impl Journal {
         let Some((numbers, tally)) = long.filter(|(numbers, _)| numbers.len() >= HASH_AHEAD_FROM) else {
             return;
         };
-        if let (0, Some(past)) = (tally.hashed, &self.past) {
-            let Some(hashes) = &past.hashes else { return };
+
+        // The tree continues that of the sealed part, so wait while that is being hashed.
+        if tally.hashed == 0
+            && let Some(sealed_part) = &self.sealed_part
+        {
+            let Some(hashes) = &sealed_part.hashes else { return };
             tally.ahead = hashes.frontier.clone();
         }
+
         for number in numbers[tally.hashed..].iter().take(HASHED_AT_ONCE) {
             tally.ahead.push_leaf(leaf(*number));
             tally.hashed += 1;
@@ -113,7 +118,7 @@ impl Journal {
 }
 
 /// An unsealed epoch with at most this many statements keeps no accounts between actions.
-const WITHOUT_ACCOUNTS: usize = 3;
+const MAX_STATEMENTS_WITHOUT_ACCOUNTS: usize = 3;
 
 /// The recomputed state of one epoch.
 #[derive(Clone, Debug, Default)]
@@ -151,6 +156,7 @@ impl EpochBook {
         if let Some(known) = self.known_label(label) {
             return known;
         }
+
         let count = self.statements.labels.len();
         // This can't overflow: an epoch has fewer than 2^30 statements, and no more labels than that.
         let number = u32::try_from(count).unwrap_or(u32::MAX);
@@ -167,33 +173,37 @@ impl EpochBook {
     }
 
     /// Adds a settlement's statement to the journals of the sides for which `open` is set.
-    pub(crate) fn settle(&mut self, row: &Row, open: [bool; 2], epoch: Epoch, names: &AssetNumbers) {
+    pub(crate) fn settle(&mut self, row: &Row, open: OpenSides, epoch: Epoch, names: &AssetNumbers) {
+        // The statement is stored once, and only if a journal needs it.
         let mut number = None;
         for asset in open_sides([row.from, row.to], open) {
             let number = *number.get_or_insert_with(|| self.statements.push_row(row));
-            if let Some((journal, statements)) = self.enter(asset, number) {
+            if let Some((journal, statements)) = self.append(asset, number) {
                 journal.hash_ahead(|one| merkle::leaf(&statements.digest(one, epoch, names.all())));
             }
         }
     }
 
     /// Adds any other statement to the journals of the sides for which `open` is set.
-    pub(crate) fn add(&mut self, statement: &Statement, sides: [AssetNum; 2], open: [bool; 2]) {
+    pub(crate) fn add(&mut self, statement: &Statement, sides: [AssetNum; 2], open: OpenSides) {
         let mut number = None;
         for asset in open_sides(sides, open) {
             let number = *number.get_or_insert_with(|| self.statements.push_other(statement, sides));
-            self.enter(asset, number);
+            self.append(asset, number);
         }
     }
 
     /// Appends a statement to an asset's journal. Returns the journal, unless that is its only statement.
-    fn enter(&mut self, asset: AssetNum, number: u32) -> Option<(&mut Journal, &Statements)> {
+    fn append(&mut self, asset: AssetNum, number: u32) -> Option<(&mut Journal, &Statements)> {
         let Some(journal) = self.journals.first(asset, number, Journal::of) else {
             self.open += 1;
             return None;
         };
+
         let statements = &self.statements;
         self.open += usize::from(journal.open.len() == 0);
+
+        // A long open part keeps a running balance. The first callback updates it, and the second creates it.
         journal.open.0.push(
             number,
             |tally| statements.add_to(&mut tally.balance, number, asset),
@@ -206,20 +216,20 @@ impl EpochBook {
     }
 
     /// The summary of an asset's sealed part, if it has one.
-    pub(crate) fn past(&self, asset: AssetNum) -> Option<&SealedPart> {
+    pub(crate) fn sealed_part(&self, asset: AssetNum) -> Option<&SealedPart> {
         match self.journals.get(asset)? {
             List::One(_) => None,
-            List::Full(journal) => journal.past.as_deref(),
+            List::Full(journal) => journal.sealed_part.as_deref(),
         }
     }
 
     /// The mutable summary of an asset's sealed part, if it has one.
-    pub(crate) fn past_mut(&mut self, asset: AssetNum) -> Option<&mut SealedPart> {
-        self.journals.full_mut(asset)?.past.as_deref_mut()
+    pub(crate) fn sealed_part_mut(&mut self, asset: AssetNum) -> Option<&mut SealedPart> {
+        self.journals.full_mut(asset)?.sealed_part.as_deref_mut()
     }
 
     /// The balance of an asset's open part.
-    pub(crate) fn open(&self, asset: AssetNum) -> Balance {
+    pub(crate) fn open_balance(&self, asset: AssetNum) -> Balance {
         match self.journals.get(asset) {
             None => Balance::default(),
             Some(List::One(number)) => self.statements.sum(&[*number], asset),
@@ -250,7 +260,7 @@ impl EpochBook {
 
     /// Drops the accounts of a tiny unsealed epoch. They are larger than the rest of it, and quickly rebuilt from its statements.
     pub(super) fn trim(&mut self) {
-        if self.rules.is_none() && self.statements.numbers().len() <= WITHOUT_ACCOUNTS {
+        if self.rules.is_none() && self.statements.numbers().len() <= MAX_STATEMENTS_WITHOUT_ACCOUNTS {
             self.accounts = None;
         }
     }
@@ -264,12 +274,13 @@ impl EpochBook {
     pub(crate) fn seal(
         &mut self,
         asset: AssetNum,
-        past: SealedPart,
+        sealed_part: SealedPart,
         rules: Rules,
     ) -> (OpenPart, Option<Hashes>) {
         let journal = self.journals.filled(asset, Journal::of);
         let open = std::mem::take(&mut journal.open);
-        let before = journal.past.replace(Box::new(past));
+        let before = journal.sealed_part.replace(Box::new(sealed_part));
+
         self.open -= usize::from(open.len() > 0);
         self.sealed += usize::from(before.is_none());
         self.rules = Some(rules);
@@ -277,10 +288,12 @@ impl EpochBook {
         if let Some(accounts) = &mut self.accounts {
             accounts.seal(asset);
         }
-        (
-            open,
-            before.map_or(Some(Hashes::default()), |before| before.hashes),
-        )
+
+        let previous_hashes = match before {
+            Some(before) => before.hashes,
+            None => Some(Hashes::default()),
+        };
+        (open, previous_hashes)
     }
 
     /// Approvals for an asset's next seal.
@@ -294,21 +307,25 @@ impl EpochBook {
     }
 
     /// Restores the sealed part of an asset that is not in this book yet.
-    pub(crate) fn restore(&mut self, asset: AssetNum, past: SealedPart) {
-        self.journals.filled(asset, Journal::of).past = Some(Box::new(past));
+    pub(crate) fn restore(&mut self, asset: AssetNum, sealed_part: SealedPart) {
+        self.journals.filled(asset, Journal::of).sealed_part = Some(Box::new(sealed_part));
         self.sealed += 1;
     }
 
     /// Replaces the journals and accounts of a completely sealed book by their packed form.
     pub(super) fn replace_by(&mut self, packed: Box<[u8]>) {
-        (self.journals, self.sealed, self.accounts) = Default::default();
+        debug_assert_eq!(self.open, 0, "the packed form has no open parts");
+
+        self.journals = MultiMap::default();
+        self.sealed = 0;
+        self.accounts = None;
         self.packed = Some(packed);
     }
 }
 
 /// The sides whose journals need a statement. The root's is not kept: it is never sealed.
-fn open_sides(assets: [AssetNum; 2], open: [bool; 2]) -> impl Iterator<Item = AssetNum> {
-    let sides = assets.into_iter().zip(open);
+fn open_sides(assets: [AssetNum; 2], open: OpenSides) -> impl Iterator<Item = AssetNum> {
+    let sides = assets.into_iter().zip([open.from, open.to]);
     sides.filter_map(|(asset, open)| (open && asset != ROOT_NUM).then_some(asset))
 }
 
@@ -354,7 +371,14 @@ mod tests {
             whole.push(one.digest());
             open += i128::from(one.energy.get());
             if index % 3 == 0 {
-                book.add(&one, [street, meter], [false, true]);
+                book.add(
+                    &one,
+                    [street, meter],
+                    OpenSides {
+                        from: false,
+                        to: true,
+                    },
+                );
             } else {
                 let row = Row {
                     id: one.id,
@@ -365,7 +389,15 @@ mod tests {
                     meter: MeterSide::To,
                     label: book.label(&one.label().try_into().expect("a label")),
                 };
-                book.settle(&row, [index % 2 == 0, true], one.epoch, &names);
+                book.settle(
+                    &row,
+                    OpenSides {
+                        from: index % 2 == 0,
+                        to: true,
+                    },
+                    one.epoch,
+                    &names,
+                );
             }
             if index < 40 || index % 100 == 0 {
                 let (part, _) = book.clone().seal(meter, SealedPart::default(), Rules::Two);
@@ -379,14 +411,14 @@ mod tests {
                     Some((whole.clone(), whole.root())),
                     "at {index}"
                 );
-                assert_eq!(book.open(meter).total_in().energy, open, "at {index}");
+                assert_eq!(book.open_balance(meter).total_in().energy, open, "at {index}");
             }
             if [0, 14, 1300].contains(&index) {
                 book.seal(meter, SealedPart::default(), Rules::Two);
                 (sealed, open) = (whole.clone(), 0);
             }
             if [0, 14, 2500].contains(&index) {
-                book.past_mut(meter).expect("it is sealed").hashes = Some(Hashes {
+                book.sealed_part_mut(meter).expect("it is sealed").hashes = Some(Hashes {
                     digest: Digest::ZERO,
                     frontier: sealed.clone(),
                 });

@@ -17,24 +17,27 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
             "the cluster was founded under rules {rules}, and the ledger did not adopt them"
         ));
     }
+
     for (Envelope { action, signer, .. }, _) in accepted(entry, applied) {
         // A batch emits the events of its items, and a contract's proposal or confirmation those of its effect, so expand them first.
         let items: Vec<Action> = action.items().chain(action.contract_effect()).collect();
-        let actions = items.iter().chain([action]);
-        for (action, place) in actions.flat_map(|action| (0..event_count(action)).map(move |n| (action, n))) {
-            let matches = claimed
-                .next_if(|event| describes(action, place, signer, event))
-                .is_some();
+        for action in items.iter().chain([action]) {
             // Adding a known roster or adopting the rules in force changes nothing, so these actions may emit no event.
-            if !matches && !matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. }) {
-                let claimed = claimed.peek();
-                return Some(format!("the ledger accepted {action:?}, but emitted {claimed:?}"));
+            let may_emit_none = matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. });
+
+            for place in 0..event_count(action) {
+                let event = claimed.next_if(|event| describes(action, place, signer, event));
+                if event.is_none() && !may_emit_none {
+                    let claimed = claimed.peek();
+                    return Some(format!("the ledger accepted {action:?}, but emitted {claimed:?}"));
+                }
             }
         }
     }
-    let made_up = claimed.next()?;
+
+    let unexplained = claimed.next()?;
     Some(format!(
-        "the ledger emitted {made_up:?}, which matches no action in the log"
+        "the ledger emitted {unexplained:?}, which matches no action in the log"
     ))
 }
 
@@ -162,7 +165,7 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
         (
             Action::ChangeContract { contract: id, change },
             Event::ContractSet { contract } | Event::ContractSetFrom { contract, .. },
-        ) => changes(*change, id, contract),
+        ) => is_result_of(*change, id, contract),
         (
             Action::ChangeContractFrom {
                 contract: id,
@@ -173,11 +176,11 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
                 contract,
                 valid_from: from,
             },
-        ) => changes(*change, id, contract) && valid_from == from,
+        ) => is_result_of(*change, id, contract) && valid_from == from,
         (
             Action::SetMeritOrder { asset, contracts },
             Event::ContractSet { contract } | Event::ContractSetFrom { contract, .. },
-        ) => orders(asset, contracts, place, contract),
+        ) => is_ranked_at(asset, contracts, place, contract),
         (
             Action::SetMeritOrderFrom {
                 asset,
@@ -188,7 +191,7 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
                 contract,
                 valid_from: from,
             },
-        ) => orders(asset, contracts, place, contract) && valid_from == from,
+        ) => is_ranked_at(asset, contracts, place, contract) && valid_from == from,
         (
             Action::SetMeterDirection { meter, fed_in },
             Event::DirectionSet {
@@ -245,12 +248,12 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
 }
 
 /// Whether `contract` is in the state that results from `change`.
-fn changes(change: Change, id: &ContractId, contract: &Contract) -> bool {
+fn is_result_of(change: Change, id: &ContractId, contract: &Contract) -> bool {
     *id == contract.terms.id && change.from(contract.status) == Some(contract.status)
 }
 
 /// Whether `contract` is in the state that results from being at index `place` of a merit order.
-fn orders(asset: &AssetId, order: &[ContractId], place: usize, contract: &Contract) -> bool {
+fn is_ranked_at(asset: &AssetId, order: &[ContractId], place: usize, contract: &Contract) -> bool {
     *asset == contract.terms.asset
         && order.get(place) == Some(&contract.terms.id)
         && i64::try_from(place + 1) == Ok(contract.priority)

@@ -52,6 +52,7 @@ pub(crate) struct Hashed {
 
 /// Seals of one epoch, and the data to hash them.
 pub(crate) struct Batch {
+    /// Each job, with the hashes of the previous seal that it builds on.
     jobs: Vec<(Job, Hashes)>,
     statements: Statements,
     names: Chunks<AssetId>,
@@ -78,23 +79,32 @@ fn hash_jobs(
     let Some(epoch) = jobs.first().map(|(job, _)| job.seal.epoch) else {
         return Ok(Vec::new());
     };
+
+    // Hash the statements together first, which is faster than one at a time.
     let needed = jobs.iter().flat_map(|(job, _)| job.open.unhashed());
     leaves.fill(needed.copied(), |number, out| {
         statements.write_preimage(*number, epoch, names, out)
     });
+
     let mut forest = Forest::default();
-    for (job, before) in &mut jobs {
+    for (job, hashes) in &mut jobs {
+        let leaf_of = |number| {
+            let cached = leaves.cell(number).and_then(OnceLock::get).copied();
+            cached.unwrap_or_else(|| merkle::leaf(&statements.digest(number, epoch, names)))
+        };
         job.open
-            .add_to(&mut forest, std::mem::take(&mut before.frontier), |number| {
-                let cached = leaves.cell(number).and_then(OnceLock::get).copied();
-                cached.unwrap_or_else(|| merkle::leaf(&statements.digest(number, epoch, names)))
-            });
+            .add_to(&mut forest, std::mem::take(&mut hashes.frontier), leaf_of);
     }
-    for ((Job { seal, .. }, hashes), (frontier, root)) in jobs.iter_mut().zip(forest.finish()) {
-        (seal.watermark, seal.previous, seal.root) = (frontier.len(), hashes.digest, root);
+
+    // Each journal's tree completes its seal, so the seals can be hashed only now.
+    for ((job, hashes), (frontier, root)) in jobs.iter_mut().zip(forest.finish()) {
+        job.seal.watermark = frontier.len();
+        job.seal.previous = hashes.digest;
+        job.seal.root = root;
         hashes.frontier = frontier;
     }
     let digests = digest_each(&jobs, |(job, _), out| job.seal.write_preimage(out));
+
     // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry ends.
     let mut hashed = Vec::with_capacity(jobs.len());
     for ((job, Hashes { frontier, .. }), digest) in jobs.into_iter().zip(digests) {
@@ -117,15 +127,22 @@ fn hash_jobs(
 struct Leaves(Chunks<Arc<[OnceLock<Digest>; PAGE]>>);
 
 impl Leaves {
-    fn cover(&mut self, statements: &Statements, seals: usize) {
+    /// Makes room for the hashes of all statements, unless there are too few seals to gain from that.
+    fn make_room(&mut self, statements: &Statements, seals: usize) {
         let count = statements.numbers().len();
-        while seals > 1 && count <= seals * CACHED_PER_SEAL && self.0.len() * PAGE < count {
+        if seals <= 1 || count > seals * CACHED_PER_SEAL {
+            return;
+        }
+
+        while self.0.len() * PAGE < count {
             self.0.push(Arc::new([const { OnceLock::new() }; PAGE]));
         }
     }
 
+    /// The place for a statement's hash, if the cache has room for it.
     fn cell(&self, number: u32) -> Option<&OnceLock<Digest>> {
-        let (page, place) = (number as usize / PAGE, number as usize % PAGE);
+        let page = number as usize / PAGE;
+        let place = number as usize % PAGE;
         (page < self.0.len()).then(|| &self.0.at(page)[place])
     }
 
@@ -135,6 +152,7 @@ impl Leaves {
         let mut missing: Vec<u32> = numbers.filter(is_missing).collect();
         missing.sort_unstable();
         missing.dedup();
+
         let hashes = merkle::leaf_hashes(&digest_each(&missing, write_preimage));
         for (cell, hash) in missing.iter().filter_map(|number| self.cell(*number)).zip(hashes) {
             // Another actor may have hashed the statement meanwhile.
@@ -164,7 +182,7 @@ pub(crate) struct PendingSeals {
     clearings: Vec<(usize, Digest)>,
     epochs: BTreeMap<Epoch, EpochSeals>,
     /// The jobs that build on an earlier seal of the same entry.
-    later: Vec<Job>,
+    dependent_jobs: Vec<Job>,
 }
 
 impl PendingSeals {
@@ -176,7 +194,7 @@ impl PendingSeals {
             count: 0,
             clearings: Vec::new(),
             epochs: BTreeMap::new(),
-            later: Vec::new(),
+            dependent_jobs: Vec::new(),
         }
     }
 
@@ -202,27 +220,32 @@ impl PendingSeals {
     pub(super) fn queue(
         &mut self,
         job: Job,
-        before: Option<Hashes>,
+        previous: Option<Hashes>,
         statements: &Statements,
         names: &AssetNumbers,
     ) -> Option<Batch> {
-        let Some(before) = before else {
-            self.later.push(job);
+        let Some(previous) = previous else {
+            self.dependent_jobs.push(job);
             return None;
         };
+
         let seals = self.epochs.entry(job.seal.epoch).or_default();
-        if seals.jobs.capacity() == 0 && seals.count == self.count {
+        // Reserve room for a whole batch only while all leaves are of this epoch, since an entry may touch very many epochs.
+        let is_only_epoch = seals.count == self.count;
+        if seals.jobs.capacity() == 0 && is_only_epoch {
             seals
                 .jobs
                 .reserve(self.claimed.min(self.batch_weight / SEAL_WEIGHT));
         }
+
         seals.weight += job.open.len() + SEAL_WEIGHT;
-        seals.jobs.push((job, before));
+        seals.jobs.push((job, previous));
         if seals.weight < self.batch_weight {
             return None;
         }
+
         seals.weight = 0;
-        seals.leaves.cover(statements, self.claimed);
+        seals.leaves.make_room(statements, self.claimed);
         let next = Vec::with_capacity(seals.jobs.len());
         Some(Batch {
             jobs: std::mem::replace(&mut seals.jobs, next),
@@ -244,26 +267,34 @@ impl PendingSeals {
         for (place, digest) in &self.clearings {
             digests[*place] = *digest;
         }
+
         let mut store = |book: &mut EpochBook, hashed: Hashed| {
             digests[hashed.place] = hashed.hashes.digest;
-            book.past_mut(hashed.asset).ok_or(LOST)?.hashes = Some(hashed.hashes);
+            book.sealed_part_mut(hashed.asset).ok_or(LOST)?.hashes = Some(hashed.hashes);
             Ok::<_, String>(())
         };
+
         for hashed in batches.into_iter().flatten() {
             store(books.get_mut(&hashed.epoch).ok_or(LOST)?, hashed)?;
         }
+
+        // Hash the jobs that didn't fill a batch.
         for (epoch, seals) in self.epochs.iter_mut().filter(|(_, seals)| !seals.jobs.is_empty()) {
             let book = books.get_mut(epoch).ok_or(LOST)?;
-            seals.leaves.cover(&book.statements, seals.count);
+            seals.leaves.make_room(&book.statements, seals.count);
             let jobs = std::mem::take(&mut seals.jobs);
             for hashed in hash_jobs(jobs, &book.statements, names.all(), &seals.leaves)? {
                 store(book, hashed)?;
             }
         }
-        for job in self.later.drain(..) {
+
+        // These come last and one at a time, because each needs the hashes of the seal before it.
+        for job in self.dependent_jobs.drain(..) {
             let book = books.get_mut(&job.seal.epoch).ok_or(LOST)?;
-            let before = book.past_mut(job.asset).and_then(|past| past.hashes.take());
-            let jobs = vec![(job, before.ok_or(LOST)?)];
+            let previous = book
+                .sealed_part_mut(job.asset)
+                .and_then(|sealed_part| sealed_part.hashes.take());
+            let jobs = vec![(job, previous.ok_or(LOST)?)];
             for hashed in hash_jobs(jobs, &book.statements, names.all(), &Leaves::default())? {
                 store(book, hashed)?;
             }

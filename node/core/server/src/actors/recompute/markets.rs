@@ -28,6 +28,14 @@ struct Market {
     ranks: BTreeMap<AssetId, usize>,
 }
 
+/// Identifies a book. Books clear in the order of these fields.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct BookKey {
+    gate_at: Timestamp,
+    market: AssetId,
+    epoch: Epoch,
+}
+
 #[derive(Debug)]
 struct Book {
     /// The terms at the time of the first order.
@@ -40,8 +48,9 @@ struct Book {
 #[derive(Debug, Default)]
 pub(super) struct Markets {
     markets: BTreeMap<AssetId, Market>,
-    /// The uncleared books in the order in which they clear: by gate, market and epoch.
-    books: BTreeMap<(Timestamp, AssetId, Epoch), Book>,
+    /// The uncleared books.
+    books: BTreeMap<BookKey, Book>,
+    /// The fills of the cleared books, by epoch and market.
     fills: BTreeMap<Epoch, BTreeMap<AssetId, Box<[NetFill]>>>,
     /// The ledger's time; unknown until the first entry.
     now: Option<Timestamp>,
@@ -79,6 +88,7 @@ impl Markets {
                 placed.asset
             )
         };
+
         let market = self
             .markets
             .get(id)
@@ -88,22 +98,23 @@ impl Markets {
             .get(&placed.asset)
             .ok_or_else(|| wrong("without an admission"))?;
         let terms = market.terms.at(epoch).ok_or_else(|| wrong("without terms"))?;
+
         let gate = terms.gate_at(epoch, market.epoch_ms);
         if self.now >= Some(gate) {
             return Err(wrong("after the gate"));
         }
-        let book = self
-            .books
-            .entry((gate, id.clone(), epoch))
-            .or_insert_with(|| Book {
-                terms,
-                lists: BTreeMap::new(),
-            });
-        if book
-            .lists
-            .get(&rank)
-            .is_some_and(|old| old.revision > placed.revision)
-        {
+
+        let key = BookKey {
+            gate_at: gate,
+            market: id.clone(),
+            epoch,
+        };
+        let book = self.books.entry(key).or_insert_with(|| Book {
+            terms,
+            lists: BTreeMap::new(),
+        });
+        let replaced = book.lists.get(&rank);
+        if replaced.is_some_and(|old| old.revision > placed.revision) {
             return Err(wrong("over a newer revision"));
         }
         book.lists.insert(rank, placed);
@@ -117,42 +128,52 @@ impl Markets {
 
     /// Clears the books whose gate has come, up to the limit of one entry.
     pub(super) fn clear_due(&mut self, cluster: ClusterId) -> Vec<Cleared> {
-        let (mut all, mut weight) = (Vec::new(), 0);
+        let Some(now) = self.now else {
+            return Vec::new();
+        };
+
+        let mut clearings = Vec::new();
+        let mut weight = 0;
         while weight < ENTRY_WEIGHT
             && let Some(next) = self.books.first_entry()
-            && let Some(now) = self.now.filter(|now| next.key().0 <= *now)
+            && next.key().gate_at <= now
         {
-            let ((gate_at, market, epoch), Book { terms, lists }) = next.remove_entry();
-            let lists = lists.into_values().collect();
-            let book = ClosedBook {
+            let (key, book) = next.remove_entry();
+            let closed = ClosedBook {
                 cluster,
-                market,
-                epoch,
-                terms,
-                gate_at,
-                lists,
+                market: key.market,
+                epoch: key.epoch,
+                terms: book.terms,
+                gate_at: key.gate_at,
+                lists: book.lists.into_values().collect(),
             };
-            let cleared = book.clear(now);
+
+            let cleared = closed.clear(now);
             weight += cleared.weight();
-            all.push(cleared);
+            clearings.push(cleared);
         }
-        all
+        clearings
     }
 
     /// Keeps a clearing's fills for the seals of its epoch.
     pub(super) fn keep(&mut self, cleared: &Cleared, names: &mut AssetNumbers) {
-        let (id, epoch) = (&cleared.clearing.market, cleared.clearing.epoch);
+        let id = &cleared.clearing.market;
         let market = names.number(id);
-        let fills = cleared.positions.iter().map(|position| &position.fill);
-        let fills = fills.filter(|fill| fill.bought != fill.sold).map(|fill| NetFill {
-            member: names.number(&fill.asset),
-            market,
-            energy: fill.bought - fill.sold,
-        });
-        self.fills
-            .entry(epoch)
-            .or_default()
-            .insert(id.clone(), fills.collect());
+
+        let mut fills = Vec::new();
+        for position in cleared.positions.iter() {
+            let fill = &position.fill;
+            if fill.bought != fill.sold {
+                fills.push(NetFill {
+                    member: names.number(&fill.asset),
+                    market,
+                    energy: fill.bought - fill.sold,
+                });
+            }
+        }
+
+        let of_epoch = self.fills.entry(cleared.clearing.epoch).or_default();
+        of_epoch.insert(id.clone(), fills.into());
     }
 
     /// An epoch's fills, by market id and admission.
@@ -173,7 +194,6 @@ impl Markets {
 
 /// Checks that the ledger's event is this clearing.
 pub(super) fn expect_cleared(own: &Cleared, event: Option<&Event>) -> Result<(), String> {
-    let (market, epoch) = (&own.clearing.market, own.clearing.epoch);
     let what = match event {
         Some(Event::Cleared(claim)) if **claim == *own => return Ok(()),
         Some(Event::Cleared(claim)) if claim.clearing == own.clearing => {
@@ -182,5 +202,8 @@ pub(super) fn expect_cleared(own: &Cleared, event: Option<&Event>) -> Result<(),
         Some(Event::Cleared(claim)) => mismatch::between(&own.clearing, &claim.clearing),
         _ => "it is due, and the ledger omitted it".to_owned(),
     };
+
+    let market = &own.clearing.market;
+    let epoch = own.clearing.epoch;
     Err(format!("clearing of {market}/{epoch}: {what}"))
 }

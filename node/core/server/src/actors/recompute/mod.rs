@@ -7,6 +7,9 @@
 //! - Books are rebuilt from the log's orders, and must clear exactly when they are due ([`markets`]).
 //! - No seal that was due may be missing ([`omission`]).
 //!
+//! Start reading in [`entry`], which goes through an entry's accepted actions. What the ledger has emitted for them is a *claim*:
+//! the shadow ledger computes its own result, and compares the two. "Rules 2" includes the later versions, which seal in the same way.
+//!
 //! The arithmetic is shared with the ledger, so this catches corrupted state, not a wrong formula. One input is trusted: the
 //! epoch from which an undated change of terms applies, which may depend on archived epochs.
 

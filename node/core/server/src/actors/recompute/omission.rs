@@ -21,35 +21,37 @@ impl ShadowLedger {
         next: StatementId,
     ) -> Result<(), String> {
         let mut scope = Scope::new(under.map(|top| self.names.number(top)), epoch);
-        let deal = match self.touch(epoch)? {
+        let allocation = match self.load_epoch(epoch)? {
             Rules::One => None,
             Rules::Two | Rules::Three | Rules::Five => Some(self.allocation_of(epoch)?),
         };
         let Some(book) = self.books.get(&epoch) else {
             return Ok(());
         };
+
+        // Any asset with open statements is due, unless it has to wait for a downstream asset that has some too.
         let mut suspects: Vec<AssetNum> = book.assets().filter(|asset| book.has_open(*asset)).collect();
-        let mut waiting = RadixMap::<()>::default();
-        for open in &suspects {
-            let Links { from, to } = self.terms.links_in(*open, epoch);
-            for upstream in [from, to].into_iter().flatten() {
-                waiting.entry(upstream);
-            }
-        }
-        if deal.is_some() {
+        let waiting = self.named_upstreams(&suspects, epoch);
+
+        if allocation.is_some() {
             // From rules 2 on, an asset without open statements is also due if its bookings differ from the allocation. So check all that
             // this entry didn't seal.
-            let without_journal = self.terms.owners().filter(|owner| book.past(*owner).is_none());
+            let without_journal = self
+                .terms
+                .owners()
+                .filter(|owner| book.sealed_part(*owner).is_none());
             let others = book.assets().chain(without_journal);
             suspects.extend(others.filter(|asset| !sealed.contains(*asset) && !book.has_open(*asset)));
         }
+
         for asset in suspects {
             if waiting.contains(asset) || !scope.contains(asset, &self.terms) {
                 continue;
             }
+
             // Drafting fails if approvals are missing or a figure is out of range. The ledger was then right not to seal the asset.
-            let can_be_sealed = match &deal {
-                Some(deal) => matches!(self.draft_v2(deal, asset, epoch), Ok(Some(_))),
+            let can_be_sealed = match &allocation {
+                Some(allocation) => matches!(self.draft_v2(allocation, asset, epoch), Ok(Some(_))),
                 None => self.draft_v1(asset, epoch, next).is_ok(),
             };
             if can_be_sealed {
@@ -60,5 +62,17 @@ impl ShadowLedger {
             }
         }
         Ok(())
+    }
+
+    /// The upstreams that the rules of these assets name in an epoch.
+    fn named_upstreams(&self, assets: &[AssetNum], epoch: Epoch) -> RadixMap<()> {
+        let mut upstreams = RadixMap::default();
+        for asset in assets {
+            let Links { from, to } = self.terms.links_in(*asset, epoch);
+            for upstream in [from, to].into_iter().flatten() {
+                upstreams.entry(upstream);
+            }
+        }
+        upstreams
     }
 }

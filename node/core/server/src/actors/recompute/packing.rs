@@ -5,8 +5,9 @@ use ledger::Digest;
 use ledger::base::canonical::{Canonical, Decoder, Encoder};
 use ledger::crypto::merkle::Frontier;
 use ledger::model::balance::{Balance, Flow};
+use serde::{Deserialize, Serialize};
 
-use super::account::{Account, Accounts, Line};
+use super::account::{Account, Accounts, Posting};
 use super::asset_numbers::AssetNum;
 use super::epoch_book::{EpochBook, Hashes, SealedPart};
 use super::rules_version::Rules;
@@ -16,8 +17,65 @@ const RECORD_BYTES: usize = 224;
 
 /// Energy and CO2.
 type Pair = (i128, i128);
-/// An asset, its seal's version, its balance, its foreign flows and its lines. Its hashes follow as canonical bytes.
-type Record = (AssetNum, u32, [Pair; 4], [Pair; 2], Vec<(Line, Pair)>);
+
+/// What is kept of one asset. Its hashes follow as canonical bytes.
+#[derive(Serialize, Deserialize)]
+struct Record {
+    asset: AssetNum,
+    /// The version of its newest seal.
+    version: u32,
+    /// Production, consumption, inflow and outflow.
+    balance: [Pair; 4],
+    /// The inflow that other assets booked.
+    got: Pair,
+    /// The outflow that other assets booked.
+    gave: Pair,
+    postings: Vec<(Posting, Pair)>,
+}
+
+impl Record {
+    fn new(asset: AssetNum, sealed_part: &SealedPart, account: &Account) -> Record {
+        let sums = &sealed_part.balance;
+        let flows = [sums.production, sums.consumption, sums.inflow, sums.outflow];
+        let pair = |amount: EnergyCo2| (amount.energy, amount.co2);
+        let postings = account
+            .postings
+            .iter()
+            .map(|(posting, amount)| (*posting, pair(*amount)));
+        Record {
+            asset,
+            version: sealed_part.version,
+            balance: flows.map(|flow| (flow.energy, flow.co2)),
+            got: pair(account.got),
+            gave: pair(account.gave),
+            postings: postings.collect(),
+        }
+    }
+
+    fn sealed_part(&self, hashes: Hashes) -> SealedPart {
+        let [production, consumption, inflow, outflow] =
+            self.balance.map(|(energy, co2)| Flow { energy, co2 });
+        SealedPart {
+            version: self.version,
+            balance: Balance {
+                production,
+                consumption,
+                inflow,
+                outflow,
+            },
+            hashes: Some(hashes),
+        }
+    }
+
+    fn restore_account(self, account: &mut Account) {
+        let amount = |(energy, co2)| EnergyCo2 { energy, co2 };
+        account.got = amount(self.got);
+        account.gave = amount(self.gave);
+        for (posting, booked) in self.postings {
+            account.postings.add(posting, amount(booked));
+        }
+    }
+}
 
 /// Appends postcard's output to a vector. Most numbers take one byte, for which its own flavours call `memcpy`.
 struct Append<'a>(&'a mut Vec<u8>);
@@ -47,28 +105,21 @@ impl EpochBook {
         }
     }
 
+    /// The packed form; `None` while a journal is open or a seal is being hashed.
     fn encode(&self) -> Option<Vec<u8>> {
-        let (mut hashes, nothing) = (Encoder::new(), Account::default());
+        let empty_account = Account::default();
+        let mut hashes = Encoder::new();
         let mut packed = Vec::with_capacity(self.completely_sealed()? * RECORD_BYTES);
+
         for asset in self.assets() {
-            let past = self.past(asset)?;
-            let Hashes { digest, frontier } = past.hashes.as_ref()?;
+            let sealed_part = self.sealed_part(asset)?;
+            let Hashes { digest, frontier } = sealed_part.hashes.as_ref()?;
             hashes.clear();
             digest.encode(&mut hashes);
             frontier.encode(&mut hashes);
-            let sums = &past.sealed;
-            let balance = [sums.production, sums.consumption, sums.inflow, sums.outflow];
+
             let account = self.accounts.as_ref().and_then(|accounts| accounts.get(asset));
-            let account = account.unwrap_or(&nothing);
-            let pair = |mix: EnergyCo2| (mix.energy, mix.co2);
-            let lines = account.lines.iter().map(|(line, mix)| (*line, pair(*mix)));
-            let record: Record = (
-                asset,
-                past.version,
-                balance.map(|flow| (flow.energy, flow.co2)),
-                [account.got, account.gave].map(pair),
-                lines.collect(),
-            );
+            let record = Record::new(asset, sealed_part, account.unwrap_or(&empty_account));
             postcard::serialize_with_flavor(&record, Append(&mut packed)).ok()?;
             packed.extend_from_slice(hashes.as_bytes());
         }
@@ -81,35 +132,21 @@ impl EpochBook {
             return Some(());
         };
         self.accounts = (self.rules >= Some(Rules::Two)).then(Accounts::default);
+
         let mut rest = &*packed;
         while !rest.is_empty() {
-            let record: Record;
-            (record, rest) = postcard::take_from_bytes(rest).ok()?;
-            let (asset, version, balance, foreign, lines) = record;
-            let [production, consumption, inflow, outflow] =
-                balance.map(|(energy, co2)| Flow { energy, co2 });
-            let mut hashes = Decoder::new(rest);
-            let past = SealedPart {
-                version,
-                sealed: Balance {
-                    production,
-                    consumption,
-                    inflow,
-                    outflow,
-                },
-                hashes: Some(Hashes {
-                    digest: Digest::decode(&mut hashes).ok()?,
-                    frontier: Frontier::decode(&mut hashes).ok()?,
-                }),
+            let (record, after_record) = postcard::take_from_bytes::<Record>(rest).ok()?;
+            let mut decoder = Decoder::new(after_record);
+            let hashes = Hashes {
+                digest: Digest::decode(&mut decoder).ok()?,
+                frontier: Frontier::decode(&mut decoder).ok()?,
             };
-            rest = &rest[rest.len() - hashes.remaining()..];
-            self.restore(asset, past);
+            rest = &after_record[after_record.len() - decoder.remaining()..];
+
+            let asset = record.asset;
+            self.restore(asset, record.sealed_part(hashes));
             if let Some(accounts) = &mut self.accounts {
-                let (account, mix) = (accounts.entry(asset), |(energy, co2)| EnergyCo2 { energy, co2 });
-                [account.got, account.gave] = foreign.map(mix);
-                for (line, has) in lines {
-                    account.lines.add(line, mix(has));
-                }
+                record.restore_account(accounts.entry(asset));
             }
         }
         Some(())

@@ -1,5 +1,6 @@
 //! Allocates the next epoch to be sealed while its values arrive, so that its certificate comes sooner.
 
+use super::allocation_cache::Arrival;
 use super::rules_version::Rules;
 use super::shadow_ledger::ShadowLedger;
 
@@ -13,27 +14,36 @@ impl ShadowLedger {
         if self.in_force < Rules::Two || contracts == 0 {
             return;
         }
+
         // Selecting an epoch takes time in proportion to the contracts and assets, and each change of terms undoes it. To amortize that
         // cost, do it only after enough new values.
-        let is_paid = self
-            .allocations
-            .pay(contracts.max(self.names.all().len()).div_ceil(2));
-        let is_over = is_paid && self.select_next_epoch();
-        self.allocations.allocate_ready(is_over);
+        let values_needed = contracts.max(self.names.all().len()).div_ceil(2);
+        let arrival = if self.allocations.take_new_values(values_needed) {
+            self.select_next_epoch()
+        } else {
+            Arrival::Ongoing
+        };
+        self.allocations.allocate_ready(arrival);
     }
 
     /// Caches the allocation of the oldest epoch that is newer than all with seals. Returns whether its values have all come.
-    fn select_next_epoch(&mut self) -> bool {
-        let unsealed = (self.books.iter().rev())
+    fn select_next_epoch(&mut self) -> Arrival {
+        // Only a seal gives a book its rules, and a deferred epoch has seals too.
+        let newest_first = self.books.iter().rev();
+        let unsealed = newest_first
             .take_while(|(epoch, book)| book.rules.is_none() && !self.deferred.contains_key(epoch));
         let Some((&epoch, _)) = unsealed.last() else {
-            return false;
+            return Arrival::Ongoing;
         };
+
         self.open_accounts(epoch);
-        let [own, following] = [0, 1].map(|nth| {
+        let statements_in = |nth| {
             let book = self.books.range(epoch..).nth(nth);
             book.map_or(0, |(_, book)| book.statements.numbers().len())
-        });
+        };
+        let own = statements_in(0);
+        let following = statements_in(1);
+
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
         // An error can be ignored here, because sealing the epoch hits it again and reports it.
         let is_selected = self
@@ -41,6 +51,11 @@ impl ShadowLedger {
             .select(epoch, self.in_force, &self.terms, &self.markets, accounts)
             .is_ok();
         self.book_of(epoch).trim();
-        is_selected && following * NEXT_EPOCH_SHARE >= own
+
+        if is_selected && following * NEXT_EPOCH_SHARE >= own {
+            Arrival::Finished
+        } else {
+            Arrival::Ongoing
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Recomputes the settlements that follow from two consecutive readings of a meter.
 
-use ledger::model::reading::{MeterDirection, estimate_mark};
+use ledger::model::reading::{MeterDirection, Reading, estimate_mark};
 use ledger::{AssetId, Epoch, Event, Label, Timestamp, Wh};
 
 use super::account::Subject;
@@ -9,6 +9,7 @@ use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
 
 impl ShadowLedger {
+    /// A meter's own direction, or else the one that its rule implies in this epoch.
     fn direction(&self, meter: AssetNum, epoch: Epoch) -> MeterDirection {
         let links = self.terms.links_in(meter, epoch);
         let by_rule = MeterDirection::of_rule([links.from.is_some(), links.to.is_some()]);
@@ -29,62 +30,87 @@ impl ShadowLedger {
                     "the ledger gave {meter} another direction than it has in epoch {epoch}"
                 ));
             }
+
             self.directions.insert(number, *direction);
             cursor.claimed.next();
         }
         Ok(())
     }
 
-    /// Derives the settlements of a reading. The ledger emits no event for a reading that changed nothing.
-    pub(super) fn read(
+    /// Checks the ledger's event for a reading, and books the energy since the previous one. Without `time`, the ledger chose it.
+    pub(super) fn book_reading(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         meter: &AssetId,
-        (time, shown): (Option<Timestamp>, Wh),
+        time: Option<Timestamp>,
+        shown: Wh,
     ) -> Result<(), String> {
         let number = self.names.number(meter);
         let known = self.readings.get(&number).copied();
+
         // A reading that changes nothing emits no event, so consume the next event only if it belongs to this reading.
-        let is_asked = |event: &&Event| match event {
+        let is_this_reading = |event: &&Event| match event {
             Event::Read {
                 meter: of, reading, ..
             } => of == meter && reading.reading == shown && time.is_none_or(|time| time == reading.time),
             _ => false,
         };
-        let claimed = cursor.claimed.next_if(is_asked);
         let Some(Event::Read {
             last,
             reading,
             epoch_ms,
             ..
-        }) = claimed
+        }) = cursor.claimed.next_if(is_this_reading)
         else {
-            let follows = known
-                .zip(time)
-                .is_some_and(|(last, time)| last.precedes(time, shown));
-            return match follows {
-                true => Err(format!("the ledger skipped the reading {shown} of {meter}")),
-                false => Ok(()),
-            };
+            if let Some(known) = known
+                && let Some(time) = time
+                && known.precedes(time, shown)
+            {
+                return Err(format!("the ledger skipped the reading {shown} of {meter}"));
+            }
+            return Ok(());
         };
-        let follows = last.is_none_or(|last| last.precedes(reading.time, shown));
-        if !follows || known.is_some_and(|known| Some(known) != *last) {
+
+        // The claimed previous reading can be compared only if this meter was read since the node started.
+        let is_in_order = last.is_none_or(|last| last.precedes(reading.time, shown));
+        if !is_in_order || known.is_some_and(|known| Some(known) != *last) {
             return Err(format!(
                 "{meter} read {shown} after {known:?}, but the ledger recorded {reading:?} after {last:?}"
             ));
         }
         self.readings.insert(number, *reading);
+
+        // A meter's first reading books nothing.
         let Some(last) = last else { return Ok(()) };
+        self.book_between(cursor, meter, number, last, reading, *epoch_ms)
+    }
+
+    /// Books the energy between two consecutive readings, spread over the epochs between them.
+    fn book_between(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        meter: &AssetId,
+        number: AssetNum,
+        last: &Reading,
+        reading: &Reading,
+        epoch_ms: u64,
+    ) -> Result<(), String> {
         let rule_in = |epoch| self.direction(number, epoch).as_rule();
-        for settlement in last.settlements(meter, (reading.time, shown), *epoch_ms, rule_in) {
-            self.settled(cursor, &settlement)?;
-            if self.in_force >= Rules::Five && self.touch(settlement.epoch)? != Rules::One {
-                let mark = estimate_mark(&settlement);
-                if last.is_long_before(reading, *epoch_ms)
-                    || (settlement.consumption != Wh::ZERO && self.has_label(number, mark.epoch, &mark.label))
-                {
-                    self.settled(cursor, &mark)?;
-                }
+        for settlement in last.settlements(meter, (reading.time, reading.reading), epoch_ms, rule_in) {
+            self.book_settlement(cursor, &settlement)?;
+
+            let marks_estimates =
+                self.in_force >= Rules::Five && self.load_epoch(settlement.epoch)? != Rules::One;
+            if !marks_estimates {
+                continue;
+            }
+
+            // A value is an estimate if the readings are far apart, or if it adds energy to an epoch that is marked already.
+            let mark = estimate_mark(&settlement);
+            let is_estimate = last.is_long_before(reading, epoch_ms)
+                || (settlement.consumption != Wh::ZERO && self.has_label(number, mark.epoch, &mark.label));
+            if is_estimate {
+                self.book_settlement(cursor, &mark)?;
             }
         }
         Ok(())
@@ -95,8 +121,9 @@ impl ShadowLedger {
         let Some(label) = self.book_of(epoch).known_label(label) else {
             return false;
         };
+
         self.open_accounts(epoch);
-        let mut lines = self.account(meter, epoch).lines.iter();
-        lines.any(|(line, _)| line.subject == Subject::Metered(label))
+        let mut postings = self.account(meter, epoch).postings.iter();
+        postings.any(|(posting, _)| posting.subject == Subject::Metered(label))
     }
 }

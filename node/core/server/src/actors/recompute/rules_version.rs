@@ -21,6 +21,46 @@ pub(crate) struct Links {
     pub(crate) to: Option<AssetNum>,
 }
 
+/// An asset's upstreams, with the defaults for those that its rule doesn't name.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Upstreams {
+    /// The asset that covers its deficit.
+    pub(crate) from: AssetNum,
+    /// The asset that takes its surplus.
+    pub(crate) to: AssetNum,
+}
+
+/// The way that a meter's value takes, between the meter and one of its upstreams.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Route {
+    pub(crate) from: AssetNum,
+    pub(crate) to: AssetNum,
+    /// Which of the two is the meter.
+    pub(crate) meter: MeterSide,
+}
+
+impl Route {
+    fn new(meter: AssetNum, side: MeterSide, upstreams: Upstreams) -> Route {
+        match side {
+            MeterSide::From => Route {
+                from: meter,
+                to: upstreams.to,
+                meter: side,
+            },
+            MeterSide::To => Route {
+                from: upstreams.from,
+                to: meter,
+                meter: side,
+            },
+        }
+    }
+}
+
+/// A meter is the delivering side of the energy that it feeds in, and the receiving side of what it draws.
+pub(crate) fn meter_side(feeds_in: bool) -> MeterSide {
+    if feeds_in { MeterSide::From } else { MeterSide::To }
+}
+
 impl Rules {
     /// The rules version with this number, if the shadow ledger supports it.
     pub(crate) fn of(number: u32) -> Option<Rules> {
@@ -34,34 +74,44 @@ impl Rules {
         }
     }
 
-    /// An asset's upstreams: for a deficit, then for a surplus.
-    pub(crate) fn upstreams(self, Links { from, to }: Links) -> [AssetNum; 2] {
-        let [from, to] = match self {
-            Rules::One => [from, to],
-            Rules::Two | Rules::Three | Rules::Five => [from.or(to), to.or(from)],
-        };
-        [from.unwrap_or(ROOT_NUM), to.unwrap_or(ROOT_NUM)]
+    /// An asset's upstreams. From rules 2 on, a rule that names only one uses it for both directions.
+    pub(crate) fn upstreams(self, Links { from, to }: Links) -> Upstreams {
+        match self {
+            Rules::One => Upstreams {
+                from: from.unwrap_or(ROOT_NUM),
+                to: to.unwrap_or(ROOT_NUM),
+            },
+            Rules::Two | Rules::Three | Rules::Five => Upstreams {
+                from: from.or(to).unwrap_or(ROOT_NUM),
+                to: to.or(from).unwrap_or(ROOT_NUM),
+            },
+        }
     }
 
-    /// The meter's side for a measured value, and the asset on the other side.
-    pub(crate) fn side(self, links: Links, consumption: i64) -> (MeterSide, AssetNum) {
-        let fed = links.to.is_some() == (consumption >= 0);
+    /// The route of a value whose meter has no direction of its own. A positive value is feed-in if the rule has a `to`.
+    pub(crate) fn route_by_rule(self, meter: AssetNum, links: Links, consumption: i64) -> Route {
+        let feeds_in = links.to.is_some() == (consumption >= 0);
+        let side = meter_side(feeds_in);
+
         match self {
             Rules::One => {
                 // Under rules 1, a meter has the same upstream for both directions.
                 let upstream = links.to.or(links.from).unwrap_or(ROOT_NUM);
-                (if fed { MeterSide::From } else { MeterSide::To }, upstream)
+                Route::new(
+                    meter,
+                    side,
+                    Upstreams {
+                        from: upstream,
+                        to: upstream,
+                    },
+                )
             }
-            Rules::Two | Rules::Three | Rules::Five => self.flow(links, fed),
+            Rules::Two | Rules::Three | Rules::Five => self.route(meter, links, side),
         }
     }
 
-    /// The meter's side and its counterparty for energy that it fed in (`fed`) or drew.
-    pub(crate) fn flow(self, links: Links, fed: bool) -> (MeterSide, AssetNum) {
-        let [from, to] = self.upstreams(links);
-        match fed {
-            true => (MeterSide::From, to),
-            false => (MeterSide::To, from),
-        }
+    /// The route of a value for which the meter's side is known.
+    pub(crate) fn route(self, meter: AssetNum, links: Links, side: MeterSide) -> Route {
+        Route::new(meter, side, self.upstreams(links))
     }
 }

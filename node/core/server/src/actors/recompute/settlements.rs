@@ -3,106 +3,98 @@
 use std::sync::Arc;
 
 use ledger::model::roster::BatchChecksum;
-use ledger::model::statement::{MeterSide, Metered};
+use ledger::model::statement::Metered;
 use ledger::{Epoch, Event, RosterBatch, Settlement};
 
+use super::account::OpenSides;
 use super::asset_numbers::AssetNum;
-use super::rules_version::Rules;
-use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked, sides};
+use super::rules_version::{Route, Rules, meter_side};
+use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked};
 use super::statements::Row;
 
 impl ShadowLedger {
-    /// The meter's side and its counterparty for a reported consumption.
-    fn side(&self, rules: Rules, meter: AssetNum, epoch: Epoch, consumption: i64) -> (MeterSide, AssetNum) {
+    /// The route of a reported value. The meter's direction, or else its rule, says which sign stands for feed-in.
+    fn route_of(&self, rules: Rules, meter: AssetNum, epoch: Epoch, consumption: i64) -> Route {
         let links = self.terms.links_in(meter, epoch);
         match self.directions.get(&meter) {
-            None => rules.side(links, consumption),
-            Some(direction) => rules.flow(links, direction.feeds_in(consumption)),
+            None => rules.route_by_rule(meter, links, consumption),
+            Some(direction) => rules.route(meter, links, meter_side(direction.feeds_in(consumption))),
         }
     }
 
-    /// Builds a settlement's statement from the log's settlement and the meter's rule.
-    pub(super) fn settled(
+    /// Books a settlement from the log, if the ledger booked the same statement.
+    pub(super) fn book_settlement(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         settlement: &Settlement,
     ) -> Result<(), String> {
-        let (epoch, rules) = (settlement.epoch, self.touch(settlement.epoch)?);
+        let epoch = settlement.epoch;
+        let rules = self.load_epoch(epoch)?;
+
         let meter = self.names.number(&settlement.meter);
-        let (meter_side, other) = self.side(rules, meter, epoch, settlement.consumption.get());
-        let [from, to] = sides(meter_side, meter, other);
+        let route = self.route_of(rules, meter, epoch, settlement.consumption.get());
         let row = Row {
-            id: cursor.take_next(),
+            id: cursor.take_id(),
             energy: settlement.consumption.get().abs(),
             co2: settlement.co2eq.get(),
-            from,
-            to,
-            meter: meter_side,
+            from: route.from,
+            to: route.to,
+            meter: route.meter,
             label: self.book_of(epoch).label(&settlement.label),
         };
-        let made = Metered {
+
+        let recomputed = Metered {
             id: row.id,
-            from: self.names.name(from),
-            to: self.names.name(to),
+            from: self.names.name(row.from),
+            to: self.names.name(row.to),
             epoch,
             energy: row.energy,
             co2eq: row.co2,
-            meter: meter_side,
+            meter: row.meter,
             label: &settlement.label,
         };
-        expect_booked(cursor, &made.statement())?;
-        self.settle(&row, epoch, [true; 2]);
+        expect_booked(cursor, &recomputed.statement())?;
+
+        self.add_metered(&row, epoch, OpenSides::BOTH);
         Ok(())
     }
 
-    /// Builds the statements of a batch from the log's rows and the meters' rules.
-    pub(super) fn batch(&mut self, cursor: &mut EntryCursor<'_>, batch: &RosterBatch) -> Result<(), String> {
+    /// Books a batch from the log. The ledger emits no statements for it, but only its sums and then a checksum of its rows.
+    pub(super) fn book_roster_batch(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        batch: &RosterBatch,
+    ) -> Result<(), String> {
         if batch.rows.is_empty() {
             return Ok(());
         }
         let meters = self.meters(batch)?;
-        let wanted = (
-            batch.epoch,
-            cursor.next().position,
-            batch.rows.len(),
-            sums_of(batch),
-        );
-        match cursor.claimed.next() {
-            // Compare the batch's sums now; otherwise a wrong booking would be noticed only when the epoch is sealed.
-            Some(Event::RosterBooked {
-                epoch,
-                first,
-                count,
-                sums,
-                ..
-            }) if (*epoch, *first, *count as usize, *sums) == wanted => {}
-            other => {
-                return Err(format!(
-                    "the log has a batch of settlements {wanted:?}, but the ledger emitted {other:?}"
-                ));
-            }
-        }
-        let (epoch, rules) = (batch.epoch, self.touch(batch.epoch)?);
+
+        // Compare the batch's sums now; otherwise a wrong booking would be noticed only when the epoch is sealed.
+        expect_roster_booked(cursor, batch)?;
+
+        let epoch = batch.epoch;
+        let rules = self.load_epoch(epoch)?;
         let label = self.book_of(epoch).label(&batch.label);
+
         let mut checksum = BatchChecksum::default();
-        for row in batch.rows.iter() {
-            let meter = *meters
-                .get(row.place as usize)
-                .ok_or_else(|| nowhere(batch, row.place))?;
-            let (meter_side, other) = self.side(rules, meter, epoch, row.consumption);
-            checksum.add(row.place, meter_side, row.consumption.abs(), row.co2eq);
-            let [from, to] = sides(meter_side, meter, other);
+        for value in batch.rows.iter() {
+            let meter = meter_at(&meters, batch, value.place)?;
+            let route = self.route_of(rules, meter, epoch, value.consumption);
+            checksum.add(value.place, route.meter, value.consumption.abs(), value.co2eq);
+
             let row = Row {
-                id: cursor.take_next(),
-                energy: row.consumption.abs(),
-                co2: row.co2eq,
-                from,
-                to,
-                meter: meter_side,
+                id: cursor.take_id(),
+                energy: value.consumption.abs(),
+                co2: value.co2eq,
+                from: route.from,
+                to: route.to,
+                meter: route.meter,
                 label,
             };
-            self.settle(&row, epoch, [true; 2]);
+            self.add_metered(&row, epoch, OpenSides::BOTH);
         }
+
         if cursor.claimed.next() != Some(&Event::RosterChecksum(checksum)) {
             return Err(format!(
                 "the ledger booked other values than the log's batch for roster {} in epoch {epoch}",
@@ -112,6 +104,7 @@ impl ShadowLedger {
         Ok(())
     }
 
+    /// The meters of a batch's roster.
     fn meters(&self, batch: &RosterBatch) -> Result<Arc<[AssetNum]>, String> {
         let known = self.rosters.get(&batch.roster).cloned();
         known.ok_or_else(|| {
@@ -125,10 +118,8 @@ impl ShadowLedger {
     /// Expands a roster batch into settlements.
     pub(super) fn expand_batch(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
         let meters = self.meters(batch)?;
-        let expand_batch = batch.rows.iter().map(|row| {
-            let meter = *meters
-                .get(row.place as usize)
-                .ok_or_else(|| nowhere(batch, row.place))?;
+        let settlements = batch.rows.iter().map(|row| {
+            let meter = meter_at(&meters, batch, row.place)?;
             Ok(Settlement {
                 meter: self.names.name(meter).clone(),
                 epoch: batch.epoch,
@@ -138,21 +129,53 @@ impl ShadowLedger {
                 autoseal: None,
             })
         });
-        expand_batch.collect()
+        settlements.collect()
     }
 }
 
-fn nowhere(batch: &RosterBatch, place: u32) -> String {
-    format!(
-        "the ledger booked position {place} of roster {}, which is out of range",
-        batch.roster
-    )
+/// The meter at a position of the batch's roster.
+fn meter_at(meters: &[AssetNum], batch: &RosterBatch, place: u32) -> Result<AssetNum, String> {
+    meters.get(place as usize).copied().ok_or_else(|| {
+        format!(
+            "the ledger booked position {place} of roster {}, which is out of range",
+            batch.roster
+        )
+    })
+}
+
+/// Checks that the ledger's next event books a batch with this one's epoch, first statement, length and sums.
+fn expect_roster_booked(cursor: &mut EntryCursor<'_>, batch: &RosterBatch) -> Result<(), String> {
+    let wanted = (
+        batch.epoch,
+        cursor.next_id().position,
+        batch.rows.len(),
+        sums_of(batch),
+    );
+
+    let claimed = cursor.claimed.next();
+    if let Some(Event::RosterBooked {
+        epoch,
+        first,
+        count,
+        sums,
+        ..
+    }) = claimed
+        && (*epoch, *first, *count as usize, *sums) == wanted
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "the log has a batch of settlements {wanted:?}, but the ledger emitted {claimed:?}"
+    ))
 }
 
 /// A batch's totals: absolute energy in watt-hours, and CO2 in grams.
 fn sums_of(batch: &RosterBatch) -> (i128, i128) {
-    batch.rows.iter().fold((0, 0), |(energy, co2), row| {
-        let (more, co2eq) = (row.consumption.unsigned_abs(), row.co2eq);
-        (energy + i128::from(more), co2 + i128::from(co2eq))
-    })
+    let mut energy = 0;
+    let mut co2 = 0;
+    for row in batch.rows.iter() {
+        energy += i128::from(row.consumption.unsigned_abs());
+        co2 += i128::from(row.co2eq);
+    }
+    (energy, co2)
 }

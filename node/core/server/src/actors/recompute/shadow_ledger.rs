@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::Arc;
 
+use allocation::flows::EnergyCo2;
 use ledger::base::epoch_map::EpochMap;
 use ledger::log::event::{JournalImage, Sealed};
 use ledger::market::Cleared;
@@ -18,7 +19,7 @@ use ledger::model::statement::{Kind, MeterSide};
 use ledger::query::export::Export;
 use ledger::{AssetId, ClusterId, Epoch, Event, RosterId, Statement, StatementId};
 
-use super::account::{Accounts, Change, Line, Subject};
+use super::account::{Accounts, Change, OpenSides, Posting, Subject};
 use super::allocation_cache::AllocationCache;
 use super::asset_numbers::{AssetNum, AssetNumbers};
 use super::epoch_book::{EpochBook, Hashes, SealedPart};
@@ -44,6 +45,7 @@ pub(crate) struct ShadowLedger {
     /// Epochs of the snapshot that no entry has touched yet.
     pub(super) deferred: BTreeMap<Epoch, Export>,
     pub(super) allocations: AllocationCache,
+    /// The meters of each roster, by position.
     pub(super) rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
     /// The last reading of each meter that was read since the start.
     pub(super) readings: BTreeMap<AssetNum, Reading>,
@@ -55,6 +57,7 @@ pub(crate) struct ShadowLedger {
 
 /// The position within the entry that is being recomputed.
 pub(super) struct EntryCursor<'a> {
+    /// The id of the next statement.
     pub(super) next: StatementId,
     /// The ledger's remaining events, without `AssetAdded`.
     pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
@@ -66,12 +69,12 @@ pub(super) struct EntryCursor<'a> {
 
 impl EntryCursor<'_> {
     /// The id that the next statement will have.
-    pub(super) fn next(&self) -> StatementId {
+    pub(super) fn next_id(&self) -> StatementId {
         self.next
     }
 
     /// Allocates the id of the next statement.
-    pub(super) fn take_next(&mut self) -> StatementId {
+    pub(super) fn take_id(&mut self) -> StatementId {
         let id = self.next;
         self.next.position = id.position.saturating_add(1);
         id
@@ -99,6 +102,7 @@ impl ShadowLedger {
                 rule,
                 valid_from,
             } => self.link(&asset, &rule, Some(valid_from)),
+
             Event::ContractSet { contract } => return self.terms.set(&contract, &mut self.names),
             Event::ContractReplaced { ppa, terms } => return self.terms.add_version(&ppa, terms),
             Event::CourseRestored {
@@ -108,11 +112,10 @@ impl ShadowLedger {
                 priority,
             } => self.terms.restore_course(&contract, status, end, priority),
             Event::ContractRestored { contract, booked } => self.terms.restore_booked(&contract, booked),
-            Event::RulesAdopted { rules } => {
-                self.in_force = Rules::of(rules).ok_or_else(|| format!("unknown rules version {rules}"))?;
-                self.allocations.forget();
-            }
+
+            Event::RulesAdopted { rules } => return self.adopt_rules(rules),
             Event::EpochRulesRestored { epoch, rules } => self.book_of(epoch).rules = Rules::of(rules),
+
             Event::AuditRuleSet { asset, rule } => self.terms.audit(self.names.number(&asset), rule),
             Event::Approved {
                 asset,
@@ -122,6 +125,7 @@ impl ShadowLedger {
                 let asset = self.names.number(&asset);
                 self.book_of(epoch).approve(asset, auditor);
             }
+
             Event::RosterAdded { roster, meters } => {
                 let numbers = meters.iter().map(|meter| self.names.number(meter));
                 self.rosters.insert(roster, numbers.collect());
@@ -137,9 +141,11 @@ impl ShadowLedger {
                 upstream,
                 valid_from,
             } => {
-                let [asset, upstream] = [asset, upstream].map(|id| self.names.number(&id));
+                let asset = self.names.number(&asset);
+                let upstream = self.names.number(&upstream);
                 self.terms.unlink(asset, upstream, valid_from);
             }
+
             Event::MarketSet {
                 market,
                 terms,
@@ -153,8 +159,13 @@ impl ShadowLedger {
                 placed,
             } => return self.markets.place(&market, epoch, placed),
             Event::ClearingRestored(cleared) => self.keep_fills(&cleared),
+
             Event::JournalRestored(image) => self.restore(*image),
-            Event::OpenRestored { statement, open } => self.enter(&statement, open),
+            Event::OpenRestored {
+                statement,
+                open: [from, to],
+            } => self.add_statement(&statement, OpenSides { from, to }),
+
             // Assets are numbered on first use, and no export contains the other events.
             Event::AssetAdded { .. }
             | Event::ContractSetFrom { .. }
@@ -165,6 +176,12 @@ impl ShadowLedger {
             | Event::Cleared(_)
             | Event::Sealed(_) => {}
         }
+        Ok(())
+    }
+
+    fn adopt_rules(&mut self, rules: u32) -> Result<(), String> {
+        self.in_force = Rules::of(rules).ok_or_else(|| format!("unknown rules version {rules}"))?;
+        self.allocations.forget();
         Ok(())
     }
 
@@ -180,10 +197,11 @@ impl ShadowLedger {
     }
 
     /// Rebuilds an epoch if it is deferred or packed, and returns the rules that it follows. Call it before using the epoch's book.
-    pub(super) fn touch(&mut self, epoch: Epoch) -> Result<Rules, String> {
+    pub(super) fn load_epoch(&mut self, epoch: Epoch) -> Result<Rules, String> {
         if let Some(export) = self.deferred.remove(&epoch) {
             export.events().try_for_each(|event| self.take(event))?;
         }
+
         let Some(book) = self.books.get_mut(&epoch) else {
             return Ok(self.in_force);
         };
@@ -192,22 +210,24 @@ impl ShadowLedger {
         Ok(book.rules.unwrap_or(self.in_force))
     }
 
-    /// Seals an asset's open statements with these figures and this balance, and queues the seal for hashing.
+    /// Seals an asset's open statements, and queues the seal for hashing. `balance` is that of the whole journal.
     pub(super) fn queue_seal(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         asset: AssetNum,
-        (seal, sealed): (Seal, Balance),
+        seal: Seal,
+        balance: Balance,
         claim: &Arc<Sealed>,
         rules: Rules,
     ) {
-        let past = SealedPart {
+        let sealed_part = SealedPart {
             version: seal.version,
-            sealed,
+            balance,
             hashes: None,
         };
         let book = self.books.entry(seal.epoch);
-        let (open, before) = book.seal(asset, past, rules);
+        let (open, previous_hashes) = book.seal(asset, sealed_part, rules);
+
         let job = Job {
             place: cursor.seals.push(seal.epoch),
             asset,
@@ -215,7 +235,10 @@ impl ShadowLedger {
             open,
             claim: Arc::clone(claim),
         };
-        if let Some(batch) = cursor.seals.queue(job, before, &book.statements, &self.names) {
+        if let Some(batch) = cursor
+            .seals
+            .queue(job, previous_hashes, &book.statements, &self.names)
+        {
             (cursor.hand_out)(batch);
         }
     }
@@ -229,6 +252,7 @@ impl ShadowLedger {
             let Some(assets) = book.completely_sealed() else {
                 continue;
             };
+
             book.statements.clear();
             if count * PACK_FROM_ONE_IN >= assets {
                 book.pack();
@@ -245,6 +269,7 @@ impl ShadowLedger {
         self.allocations.forget_of(epoch);
     }
 
+    /// Sets an asset's balancing rule, from an epoch on or for all epochs.
     fn link(&mut self, asset: &AssetId, rule: &Rule, valid_from: Option<Epoch>) {
         let asset = self.names.number(asset);
         let links = Links {
@@ -260,161 +285,177 @@ impl ShadowLedger {
         if book.accounts.is_some() {
             return;
         }
+
         let mut accounts = Accounts::default();
         for number in book.statements.numbers() {
-            let change = book.statements.row(number).map(|row| metered(&row)).or_else(|| {
-                let statement = book.statements.other(number, epoch, self.names.all());
-                change(&statement, book, &mut self.names, &self.terms)
-            });
+            let change = match book.statements.row(number) {
+                Some(row) => Some(change_of_row(&row)),
+                None => {
+                    let statement = book.statements.other(number, epoch, self.names.all());
+                    change_of_statement(&statement, book, &mut self.names, &self.terms)
+                }
+            };
             if let Some(change) = change {
-                accounts.add(&change, [true; 2]);
+                accounts.add(&change, OpenSides::BOTH);
             }
         }
         book.accounts = Some(accounts);
     }
 
+    /// An epoch's book, which is created if there is none.
     pub(super) fn book_of(&mut self, epoch: Epoch) -> &mut EpochBook {
         self.books.entry(epoch)
     }
 
-    /// Adds a settlement's statement to the journals and their open parts.
-    pub(super) fn settle(&mut self, row: &Row, epoch: Epoch, open: [bool; 2]) {
+    /// Adds a metered statement to the accounts, and to the journals of the sides for which it is open.
+    pub(super) fn add_metered(&mut self, row: &Row, epoch: Epoch, open: OpenSides) {
         let book = self.books.entry(epoch);
         book.settle(row, open, epoch, &self.names);
-        let change = metered(row);
+
+        let change = change_of_row(row);
         if let Some(accounts) = &mut book.accounts {
             accounts.add(&change, open);
         }
         self.allocations.changed(epoch, &change);
     }
 
-    /// Adds a statement to the accounts, and to the journals of the sides for which it is open.
-    pub(super) fn enter(&mut self, statement: &Statement, open: [bool; 2]) {
+    /// Adds a statement of any kind to the accounts, and to the journals of the sides for which it is open.
+    pub(super) fn add_statement(&mut self, statement: &Statement, open: OpenSides) {
         let epoch = statement.epoch;
-        let label = match &statement.kind {
-            Kind::Metered { label, .. } => Some(self.book_of(epoch).label(label)),
-            _ => None,
-        };
-        let [from, to] = [&statement.from, &statement.to].map(|id| self.names.number(id));
-        if let (Kind::Metered { meter, .. }, Some(label), false) = (&statement.kind, label, statement.back) {
-            let row = Row {
-                id: statement.id,
-                energy: statement.energy.get(),
-                co2: statement.co2eq.get(),
-                from,
-                to,
-                meter: *meter,
-                label,
-            };
-            self.settle(&row, epoch, open);
-            return;
+        let from = self.names.number(&statement.from);
+        let to = self.names.number(&statement.to);
+
+        if let Kind::Metered { meter, label } = &statement.kind {
+            let label = self.book_of(epoch).label(label);
+            // A row can't express a reversal, which is therefore stored like the other kinds.
+            if !statement.back {
+                let row = Row {
+                    id: statement.id,
+                    energy: statement.energy.get(),
+                    co2: statement.co2eq.get(),
+                    from,
+                    to,
+                    meter: *meter,
+                    label,
+                };
+                self.add_metered(&row, epoch, open);
+                return;
+            }
         }
+
         let book = self.books.entry(epoch);
         book.add(statement, [from, to], open);
+
         if book.accounts.is_some()
-            && let Some(change) = change(statement, book, &mut self.names, &self.terms)
+            && let Some(change) = change_of_statement(statement, book, &mut self.names, &self.terms)
             && let Some(accounts) = &mut book.accounts
         {
-            // A reversal runs against the direction of its account line, so swap the two sides' flags.
-            let open = if statement.back { [open[1], open[0]] } else { open };
+            // A reversal runs against the direction of its posting.
+            let open = if statement.back { open.swapped() } else { open };
             accounts.add(&change, open);
             self.allocations.changed(epoch, &change);
         }
     }
 
+    /// Restores the sealed part of a journal from a snapshot or the archive.
     fn restore(&mut self, image: JournalImage) {
         let asset = self.names.number(&image.asset);
         let (seal, digest) = image.newest;
-        let past = SealedPart {
+        let sealed_part = SealedPart {
             version: seal.version,
-            sealed: image.sealed,
+            balance: image.sealed,
             hashes: Some(Hashes {
                 digest,
                 frontier: image.frontier,
             }),
         };
-        let book = self.book_of(image.epoch);
-        // The first restored seal shows the epoch's rules. Seals are restored before statements, so the accounts start empty.
-        if book.rules.is_none() {
-            book.rules = Some(seal.standing.map_or(Rules::One, |_| Rules::Two));
-            book.accounts = seal.standing.map(|_| Accounts::default());
-        }
-        book.restore(asset, past);
-    }
-}
 
-/// The delivering and the receiving asset, given the meter's side.
-pub(super) fn sides(side: MeterSide, meter: AssetNum, other: AssetNum) -> [AssetNum; 2] {
-    match side {
-        MeterSide::From => [meter, other],
-        MeterSide::To => [other, meter],
+        let book = self.book_of(image.epoch);
+        // The first restored seal shows the epoch's rules, since only rules 2 give it a standing.
+        if book.rules.is_none() {
+            if seal.standing.is_some() {
+                book.rules = Some(Rules::Two);
+                // Seals are restored before statements, so the accounts start empty.
+                book.accounts = Some(Accounts::default());
+            } else {
+                book.rules = Some(Rules::One);
+                book.accounts = None;
+            }
+        }
+        book.restore(asset, sealed_part);
     }
 }
 
 /// Checks that the ledger's next event books this statement.
-pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, made: &Statement) -> Result<(), String> {
-    match cursor.claimed.next() {
-        Some(Event::Booked { statement }) if statement == made => Ok(()),
-        claimed => {
-            let booked = claimed.and_then(|event| match event {
-                Event::Booked { statement } => Some(statement),
-                _ => None,
-            });
-            Err(format!(
-                "recomputed {}, but the ledger booked {}",
-                mismatch::list([made]),
-                mismatch::list(booked)
-            ))
-        }
+pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, recomputed: &Statement) -> Result<(), String> {
+    let booked = match cursor.claimed.next() {
+        Some(Event::Booked { statement }) => Some(statement),
+        _ => None,
+    };
+    if booked == Some(recomputed) {
+        return Ok(());
     }
+
+    Err(format!(
+        "recomputed {}, but the ledger booked {}",
+        mismatch::list([recomputed]),
+        mismatch::list(booked)
+    ))
 }
 
 /// The effect of a settlement's statement on the accounts.
-fn metered(row: &Row) -> Change {
+fn change_of_row(row: &Row) -> Change {
     Change {
-        line: Line {
+        posting: Posting {
             from: row.from,
             to: row.to,
             subject: Subject::Metered(row.label),
         },
-        by: match row.meter {
+        owner: match row.meter {
             MeterSide::From => row.from,
             MeterSide::To => row.to,
         },
-        mix: allocation::flows::EnergyCo2::new(row.energy, row.co2),
+        amount: EnergyCo2::new(row.energy, row.co2),
     }
 }
 
 /// A statement's effect on the accounts. Residuals of rules 1 have none.
-fn change(
+fn change_of_statement(
     statement: &Statement,
     book: &mut EpochBook,
     names: &mut AssetNumbers,
     terms: &Terms,
 ) -> Option<Change> {
-    let [from, to] = [&statement.from, &statement.to].map(|id| names.number(id));
-    let at = |side: MeterSide| if side == MeterSide::From { from } else { to };
-    let owned = |id| {
-        let version = terms.version(id)?;
-        Some((version, terms.contract(terms.age_of(version)).owner))
-    };
-    let (by, subject) = match &statement.kind {
-        Kind::Metered { meter, label } => (at(*meter), Subject::Metered(book.label(label))),
-        Kind::Closing { by, net } => (at(*by), Subject::Residual { net: *net }),
+    let from = names.number(&statement.from);
+    let to = names.number(&statement.to);
+    let asset_on = |side: MeterSide| if side == MeterSide::From { from } else { to };
+    let owner_of = |version| terms.contract(terms.age_of(version)).owner;
+
+    let (owner, subject) = match &statement.kind {
+        Kind::Metered { meter, label } => (asset_on(*meter), Subject::Metered(book.label(label))),
+        Kind::Closing { by, net } => (asset_on(*by), Subject::Residual { net: *net }),
         Kind::Contract { contract, .. } => {
-            owned(contract).map(|(version, owner)| (owner, Subject::Contract(version)))?
+            let version = terms.version(contract)?;
+            (owner_of(version), Subject::Contract(version))
         }
         Kind::Counter { contract } => {
-            owned(contract).map(|(version, owner)| (owner, Subject::Counter(version)))?
+            let version = terms.version(contract)?;
+            (owner_of(version), Subject::Counter(version))
         }
-        Kind::Market { member } => (at(*member), Subject::Market),
+        Kind::Market { member } => (asset_on(*member), Subject::Market),
         Kind::Residual => return None,
     };
-    let mix = allocation::flows::EnergyCo2::new(statement.energy.get(), statement.co2eq.get());
-    let (from, to, mix) = match statement.back {
-        true => (to, from, -mix),
-        false => (from, to, mix),
-    };
-    let line = Line { from, to, subject };
-    Some(Change { line, by, mix })
+
+    let mut posting = Posting { from, to, subject };
+    let mut amount = EnergyCo2::new(statement.energy.get(), statement.co2eq.get());
+    if statement.back {
+        // A reversal reduces the posting that runs the other way.
+        std::mem::swap(&mut posting.from, &mut posting.to);
+        amount = -amount;
+    }
+    Some(Change {
+        posting,
+        owner,
+        amount,
+    })
 }

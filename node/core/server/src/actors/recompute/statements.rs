@@ -37,12 +37,18 @@ struct StoredStatement {
 }
 
 /// A settlement's meter side and label number, or the position of another statement's kind in [`Statements::kinds`].
+/// The top two bits say which, and the others hold the number.
 #[derive(Clone, Copy, Debug)]
 struct KindTag(u32);
 
 impl KindTag {
     const BITS: u32 = 30;
     const NUMBERS: u32 = 1 << Self::BITS;
+
+    // The values of the top two bits.
+    const METER_RECEIVES: u32 = 0;
+    const METER_DELIVERS: u32 = 1;
+    const OTHER: u32 = 2;
 
     fn new(kind: u32, number: usize) -> KindTag {
         // The number fits into 30 bits: 2^30 statements in one epoch would take 40 GB.
@@ -53,11 +59,15 @@ impl KindTag {
     }
 
     fn metered(meter: MeterSide, label: u32) -> KindTag {
-        KindTag::new(u32::from(meter == MeterSide::From), label as usize)
+        let kind = match meter {
+            MeterSide::To => Self::METER_RECEIVES,
+            MeterSide::From => Self::METER_DELIVERS,
+        };
+        KindTag::new(kind, label as usize)
     }
 
     fn other(number: usize) -> KindTag {
-        KindTag::new(2, number)
+        KindTag::new(Self::OTHER, number)
     }
 
     fn number(self) -> u32 {
@@ -67,21 +77,38 @@ impl KindTag {
     /// The side that a settlement's meter is on.
     fn meter(self) -> Option<MeterSide> {
         match self.0 >> Self::BITS {
-            0 => Some(MeterSide::To),
-            1 => Some(MeterSide::From),
+            Self::METER_RECEIVES => Some(MeterSide::To),
+            Self::METER_DELIVERS => Some(MeterSide::From),
             _ => None,
         }
     }
+}
+
+/// Where the statements of one log entry begin.
+#[derive(Clone, Copy, Debug)]
+struct EntryStart {
+    /// The number of its first statement.
+    first: u32,
+    /// The entry's index in the log.
+    index: u64,
+}
+
+/// What a [`KindTag`] has no room for.
+#[derive(Clone, Debug)]
+struct OtherKind {
+    kind: Kind,
+    is_reversal: bool,
 }
 
 /// Statements by number, in booking order.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Statements {
     kept: Chunks<StoredStatement>,
-    /// The number of each entry's first statement, and the entry's index.
-    entries: Chunks<(u32, u64)>,
-    /// The kind of each statement that is not a settlement, and whether it is a reversal.
-    kinds: Chunks<(Kind, bool)>,
+    /// The log entries that booked them. A statement's id needs the entry's index, which is stored only once.
+    entries: Chunks<EntryStart>,
+    /// The details of each statement that is not a settlement's.
+    kinds: Chunks<OtherKind>,
+    /// The labels, by number.
     pub(super) labels: Chunks<Label>,
 }
 
@@ -109,16 +136,20 @@ impl Statements {
             to,
             what: KindTag::other(self.kinds.len()),
         };
-        self.kinds.push((statement.kind.clone(), statement.back));
+        self.kinds.push(OtherKind {
+            kind: statement.kind.clone(),
+            is_reversal: statement.back,
+        });
         self.push(statement.id.index, kept)
     }
 
     fn push(&mut self, index: u64, kept: StoredStatement) -> u32 {
         let number = self.numbers().end;
         self.kept.push(kept);
+
         let last = self.entries.len().checked_sub(1);
-        if last.is_none_or(|last| self.entries.at(last).1 != index) {
-            self.entries.push((number, index));
+        if last.is_none_or(|last| self.entries.at(last).index != index) {
+            self.entries.push(EntryStart { first: number, index });
         }
         number
     }
@@ -138,16 +169,19 @@ impl Statements {
 
     fn id(&self, number: u32) -> StatementId {
         // Binary search for the last entry that begins at or before this statement.
-        let (mut low, mut high) = (0, self.entries.len());
+        let mut low = 0;
+        let mut high = self.entries.len();
         while high - low > 1 {
             let middle = low.midpoint(high);
-            match self.entries.at(middle).0 <= number {
-                true => low = middle,
-                false => high = middle,
+            if self.entries.at(middle).first <= number {
+                low = middle;
+            } else {
+                high = middle;
             }
         }
+
         StatementId {
-            index: self.entries.at(low).1,
+            index: self.entries.at(low).index,
             position: self.kept.at(number as usize).position,
         }
     }
@@ -169,7 +203,9 @@ impl Statements {
     /// The statement of this number, which must not be a settlement's.
     pub(crate) fn other(&self, number: u32, epoch: Epoch, names: &Chunks<AssetId>) -> Statement {
         let kept = self.kept.at(number as usize);
-        let (kind, back) = self.kinds.at(kept.what.number() as usize).clone();
+        debug_assert!(kept.what.meter().is_none(), "a settlement's statement is a row");
+
+        let OtherKind { kind, is_reversal } = self.kinds.at(kept.what.number() as usize).clone();
         Statement {
             id: self.id(number),
             from: names.at(kept.from as usize).clone(),
@@ -179,7 +215,7 @@ impl Statements {
             energy: Wh::new(kept.energy).unwrap_or_default(),
             co2eq: GramsCo2::new(kept.co2).unwrap_or_default(),
             kind,
-            back,
+            back: is_reversal,
         }
     }
 
@@ -199,6 +235,7 @@ impl Statements {
         let Some(row) = self.row(number) else {
             return self.other(number, epoch, names).write_preimage(out);
         };
+
         let metered = Metered {
             id: row.id,
             from: names.at(row.from as usize),
@@ -220,16 +257,16 @@ impl Statements {
         } else {
             MeterSide::To
         };
-        let own = kept.what.meter() == Some(side);
-        balance.add_side(side, own, kept.energy.into(), kept.co2.into());
+        let is_own_meter = kept.what.meter() == Some(side);
+        balance.add_side(side, is_own_meter, kept.energy.into(), kept.co2.into());
     }
 
     /// The balance of these statements from the perspective of `asset`.
     pub(crate) fn sum(&self, numbers: &[u32], asset: AssetNum) -> Balance {
         let mut balance = Balance::default();
-        numbers
-            .iter()
-            .for_each(|number| self.add_to(&mut balance, *number, asset));
+        for number in numbers {
+            self.add_to(&mut balance, *number, asset);
+        }
         balance
     }
 }

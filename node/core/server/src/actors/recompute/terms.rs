@@ -1,4 +1,7 @@
 //! Balancing rules, audit rules and contracts by epoch, and the energy that each contract has booked.
+//!
+//! Contracts are numbered in two ways, both from 0 in order of creation. A PPA has one *age*, under which its status, priority and
+//! bookings are kept. Each of its *versions* has an id and a number of its own, which postings use. Neither is ever removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,8 +29,9 @@ pub(crate) struct Terms {
     audits: BTreeMap<AssetNum, AuditRule>,
     /// The PPAs, indexed by age (creation order).
     contracts: Vec<ContractState>,
-    /// The versions of all PPAs in creation order: the PPA's age, and the terms of any but its first version. Accounts use these numbers.
-    versions: Vec<(u32, Option<Box<contract::Terms>>)>,
+    /// The versions of all PPAs, indexed by number.
+    versions: Vec<Version>,
+    /// The number of each version, by id.
     #[expect(
         clippy::disallowed_types,
         reason = "it is only asked for single ids, so its order can't leak"
@@ -37,6 +41,23 @@ pub(crate) struct Terms {
     own: RadixMap<Ages>,
     /// The energy that contracts booked, by epoch and age.
     booked: BTreeMap<Epoch, RadixMap<i128>>,
+}
+
+/// One version of a PPA.
+#[derive(Clone, Debug)]
+struct Version {
+    /// The PPA's age.
+    age: u32,
+    /// `None` for the first version, whose terms are in the [`ContractState`].
+    terms: Option<Box<contract::Terms>>,
+}
+
+/// A step of the depth-first search in [`Scope::contains`].
+enum Step {
+    /// Search the asset's upstreams.
+    Visit(AssetNum),
+    /// Its upstreams are decided, so decide the asset.
+    Decide(AssetNum),
 }
 
 /// The assets that a `sealEpoch` covers: all, or one and everything downstream of it.
@@ -61,17 +82,25 @@ impl Scope {
         let Some(known) = &mut self.known else {
             return true;
         };
-        // Depth first: an asset is decided when it comes off the stack again, after its upstreams.
-        let mut stack = vec![(asset, false)];
-        while let Some((asset, again)) = stack.pop() {
+        let upstreams_of = |asset| {
             let Links { from, to } = terms.links_in(asset, self.epoch);
-            let mut upstreams = [from, to].into_iter().flatten();
-            if again {
-                *known.entry(asset) = upstreams.any(|upstream| known.get(upstream) == Some(&true));
-            } else if !known.contains(asset) {
-                known.entry(asset);
-                stack.push((asset, true));
-                stack.extend(upstreams.map(|upstream| (upstream, false)));
+            [from, to].into_iter().flatten()
+        };
+
+        // An asset is covered if one of its upstreams is. The search needs a stack of its own, because a chain may be very long.
+        let mut stack = vec![Step::Visit(asset)];
+        while let Some(step) = stack.pop() {
+            match step {
+                Step::Visit(asset) if known.contains(asset) => {}
+                Step::Visit(asset) => {
+                    known.entry(asset);
+                    stack.push(Step::Decide(asset));
+                    stack.extend(upstreams_of(asset).map(Step::Visit));
+                }
+                Step::Decide(asset) => {
+                    let is_covered = upstreams_of(asset).any(|upstream| known.get(upstream) == Some(&true));
+                    *known.entry(asset) = is_covered;
+                }
             }
         }
         known.get(asset) == Some(&true)
@@ -102,7 +131,7 @@ pub(crate) enum Aspect {
 
 impl ContractState {
     fn new(contract: Contract, number: u32, names: &mut AssetNumbers) -> ContractState {
-        let mut owned = ContractState {
+        let mut state = ContractState {
             owner: names.number(&contract.terms.asset),
             partner: names.number(&contract.terms.partner),
             status: ByEpoch::always(contract.status),
@@ -111,18 +140,24 @@ impl ContractState {
             version: ByEpoch::always(number),
             contract,
         };
-        owned.set_always(owned.contract.status, owned.contract.priority);
-        owned
+        state.set_always(state.contract.status, state.contract.priority);
+        state
     }
 
+    /// Sets the status and the priority for all epochs.
     fn set_always(&mut self, status: Status, priority: i64) {
-        (self.contract.status, self.contract.priority) = (status, priority);
+        self.contract.status = status;
+        self.contract.priority = priority;
         self.priority = ByEpoch::always(priority);
-        (self.status, self.end) = match status {
+
+        if status == Status::Cancelled {
             // Mark a cancelled contract as suspended too, so that it delivers nothing even if its end is moved later.
-            Status::Cancelled => (ByEpoch::always(Status::Suspended), Some(Epoch::default())),
-            _ => (ByEpoch::always(status), None),
-        };
+            self.status = ByEpoch::always(Status::Suspended);
+            self.end = Some(Epoch::default());
+        } else {
+            self.status = ByEpoch::always(status);
+            self.end = None;
+        }
     }
 
     fn set_from(&mut self, now: &Contract, aspect: Aspect, valid_from: Epoch) {
@@ -172,6 +207,7 @@ impl Terms {
             self.links.resize(place + 1, Links::default());
         }
         let before = std::mem::replace(&mut self.links[place], links);
+
         if let Some(valid_from) = valid_from {
             let dated = self.dated.entry(asset).or_insert_with(|| ByEpoch::always(before));
             dated.set(valid_from, links);
@@ -183,24 +219,29 @@ impl Terms {
 
     /// Replaces an upstream with the root, from an epoch on.
     pub(crate) fn unlink(&mut self, asset: AssetNum, upstream: AssetNum, valid_from: Epoch) {
-        let changes = self
-            .dated
-            .get(&asset)
-            .into_iter()
-            .flat_map(ByEpoch::iter)
-            .map(|(epoch, _)| epoch);
-        let epochs = [valid_from]
-            .into_iter()
-            .chain(changes.filter(|epoch| *epoch > valid_from));
-        for (epoch, links) in Vec::from_iter(epochs.map(|epoch| (epoch, self.links_in(asset, epoch)))) {
-            let [from, to] = [links.from, links.to].map(|side| {
-                if side == Some(upstream) {
-                    Some(ROOT_NUM)
-                } else {
-                    side
+        // Collect the rule of that epoch and all later ones first, because setting one overwrites those after it.
+        let mut rules = vec![(valid_from, self.links_in(asset, valid_from))];
+        if let Some(dated) = self.dated.get(&asset) {
+            for (epoch, _) in dated.iter() {
+                if epoch > valid_from {
+                    rules.push((epoch, *dated.at(epoch)));
                 }
-            });
-            self.link(asset, Links { from, to }, Some(epoch));
+            }
+        }
+
+        let replace = |side| {
+            if side == Some(upstream) {
+                Some(ROOT_NUM)
+            } else {
+                side
+            }
+        };
+        for (epoch, links) in rules {
+            let links = Links {
+                from: replace(links.from),
+                to: replace(links.to),
+            };
+            self.link(asset, links, Some(epoch));
         }
     }
 
@@ -218,7 +259,7 @@ impl Terms {
     }
 
     /// Returns the given approvals that count for an asset's next seal, unless there are too few.
-    pub(crate) fn counting(
+    pub(crate) fn valid_approvals(
         &self,
         asset: AssetNum,
         given: &BTreeSet<PublicKey>,
@@ -226,29 +267,29 @@ impl Terms {
         let Some(rule) = self.audits.get(&asset) else {
             return Ok(Vec::new());
         };
-        let counting = rule.counting(given);
-        match counting.len() < usize::try_from(rule.approvals).unwrap_or(usize::MAX) {
-            true => Err(format!(
-                "{} approvals of {} needed",
-                counting.len(),
-                rule.approvals
-            )),
-            false => Ok(counting),
+
+        let valid = rule.counting(given);
+        if valid.len() < usize::try_from(rule.approvals).unwrap_or(usize::MAX) {
+            return Err(format!("{} approvals of {} needed", valid.len(), rule.approvals));
         }
+        Ok(valid)
     }
 
     /// Records a contract's current terms for all epochs. [`super::event_check`] checks them against the log, one change at a time.
     /// The booked energy is tracked here, not taken from the ledger.
     pub(crate) fn set(&mut self, now: &Contract, names: &mut AssetNumbers) -> Result<(), String> {
-        let Some(owned) = self.known(&now.terms.id) else {
+        let Some(state) = self.known(&now.terms.id) else {
             self.add(now.clone(), names);
             return Ok(());
         };
-        let before = &owned.contract;
-        if before.terms != now.terms || (before.status != now.status && before.priority != now.priority) {
+
+        let before = &state.contract;
+        // No action changes the terms, or both the status and the priority.
+        let changes_both = before.status != now.status && before.priority != now.priority;
+        if before.terms != now.terms || changes_both {
             return Err(format!("the ledger changes {before:?} to {now:?}"));
         }
-        owned.set_always(now.status, now.priority);
+        state.set_always(now.status, now.priority);
         Ok(())
     }
 
@@ -264,10 +305,13 @@ impl Terms {
             self.add(now.clone(), names);
             return Ok(());
         };
+
         let age = self.age_of(version);
-        let owned = &mut self.contracts[age as usize];
-        owned.set_from(now, aspect, valid_from);
-        let (status, priority) = (owned.status_in(valid_from), owned.priority_in(valid_from));
+        let state = &mut self.contracts[age as usize];
+        state.set_from(now, aspect, valid_from);
+
+        let status = state.status_in(valid_from);
+        let priority = state.priority_in(valid_from);
         let terms = self.terms_of(version);
         if (terms, status, priority) != (&now.terms, now.status, now.priority) {
             return Err(format!(
@@ -286,15 +330,15 @@ impl Terms {
         // Names of 2^32 contracts would not fit into memory.
         let age = u32::try_from(self.contracts.len()).expect("less than 2^32 contracts");
         let number = self.push_version(contract.terms.id.clone(), age, None);
-        let owned = ContractState::new(contract, number, names);
-        self.own.entry(owned.owner).push(age);
-        self.contracts.push(owned);
+        let state = ContractState::new(contract, number, names);
+        self.own.entry(state.owner).push(age);
+        self.contracts.push(state);
     }
 
     fn push_version(&mut self, id: ContractId, age: u32, terms: Option<Box<contract::Terms>>) -> u32 {
         let number = u32::try_from(self.versions.len()).unwrap_or(u32::MAX);
         self.numbers.insert(id, number);
-        self.versions.push((age, terms));
+        self.versions.push(Version { age, terms });
         number
     }
 
@@ -317,12 +361,14 @@ impl Terms {
                 valid_from: signed.valid_from.or(claimed.valid_from).max(first.valid_from),
                 ..first.clone()
             });
-        match expected.as_ref() == Some(claimed) && self.version(&claimed.id).is_none() {
-            true => Ok(()),
-            false => Err(format!(
-                "the ledger accepted {signed:?}, but gave {ppa} the version {claimed:?}"
-            )),
+
+        let has_new_id = self.version(&claimed.id).is_none();
+        if expected.as_ref() == Some(claimed) && has_new_id {
+            return Ok(());
         }
+        Err(format!(
+            "the ledger accepted {signed:?}, but gave {ppa} the version {claimed:?}"
+        ))
     }
 
     /// Adds a version of a PPA, for all epochs from its `valid_from` on.
@@ -344,8 +390,10 @@ impl Terms {
         end: Option<Epoch>,
         priority: ByEpoch<i64>,
     ) {
-        if let Some(owned) = self.known(id) {
-            (owned.status, owned.end, owned.priority) = (status, end, priority);
+        if let Some(state) = self.known(id) {
+            state.status = status;
+            state.end = end;
+            state.priority = priority;
         }
     }
 
@@ -398,13 +446,15 @@ impl Terms {
 
     /// The age of a version's PPA.
     pub(crate) fn age_of(&self, version: u32) -> u32 {
-        self.versions[version as usize].0
+        self.versions[version as usize].age
     }
 
+    /// The terms of the version with this number.
     pub(crate) fn terms_of(&self, version: u32) -> &contract::Terms {
-        match &self.versions[version as usize] {
-            (_, Some(terms)) => terms,
-            (age, None) => &self.contract(*age).contract.terms,
+        let version = &self.versions[version as usize];
+        match &version.terms {
+            Some(terms) => terms,
+            None => &self.contract(version.age).contract.terms,
         }
     }
 

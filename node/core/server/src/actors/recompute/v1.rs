@@ -13,11 +13,12 @@ use ledger::model::seal::{Seal, Served, Turn};
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::{Digest, Epoch, GramsCo2, MicroCurrency, PublicKey, Statement, StatementId, Wh};
 
+use super::account::OpenSides;
 use super::asset_numbers::{AssetNum, AssetNumbers};
 use super::epoch_book::EpochBook;
-use super::rules_version::Rules;
+use super::rules_version::{Rules, Upstreams};
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
-use super::terms::Ages;
+use super::terms::{Ages, ContractState};
 use crate::actors::mismatch;
 
 /// A seal's figures and statements, before anything is booked or hashed.
@@ -25,7 +26,7 @@ pub(super) struct Draft {
     /// The seal, without `watermark`, `previous` and `root`.
     seal: Seal,
     /// The balance that the seal covers.
-    sealed: Balance,
+    balance: Balance,
     residual: Option<Statement>,
     turns: Vec<Turn>,
     /// The ages of the turns' contracts.
@@ -39,14 +40,19 @@ struct Drafting<'a> {
     names: &'a AssetNumbers,
     asset: AssetNum,
     epoch: Epoch,
+    upstreams: Upstreams,
+    /// The id of the next statement.
     next: StatementId,
-    sealed: Balance,
+    /// The balance of the journal, including the statements made so far.
+    balance: Balance,
+    /// The sides of those statements.
     sides: Vec<[AssetNum; 2]>,
     /// The changes to the positions of the partners whose contracts are served.
     moved: BTreeMap<AssetNum, Flow>,
 }
 
 impl Drafting<'_> {
+    /// Makes the seal's next statement, which has the asset on one side.
     fn statement(
         &mut self,
         [from, to]: [AssetNum; 2],
@@ -64,25 +70,82 @@ impl Drafting<'_> {
             back: false,
         };
         self.next.position = self.next.position.saturating_add(1);
-        let (side, other, sign) = match from == self.asset {
-            true => (MeterSide::From, to, 1),
-            false => (MeterSide::To, from, -1),
-        };
-        self.sealed.add_side(side, false, flow.energy, flow.co2);
-        if let Some(moved) = self.moved.get_mut(&other) {
-            moved.energy += sign * flow.energy;
-            moved.co2 += sign * flow.co2;
-        }
         self.sides.push([from, to]);
+
+        let delivers = from == self.asset;
+        let side = if delivers { MeterSide::From } else { MeterSide::To };
+        let is_own_meter = false;
+        self.balance.add_side(side, is_own_meter, flow.energy, flow.co2);
+
+        if delivers {
+            self.move_partner(to, flow.energy, flow.co2);
+        } else {
+            self.move_partner(from, -flow.energy, -flow.co2);
+        }
         Ok(statement)
+    }
+
+    /// Adds to another asset's position, if it is the partner of one of the contracts.
+    fn move_partner(&mut self, other: AssetNum, energy: i128, co2: i128) {
+        if let Some(moved) = self.moved.get_mut(&other) {
+            moved.energy += energy;
+            moved.co2 += co2;
+        }
+    }
+
+    /// Makes the statement that draws a deficit from upstream, or delivers a surplus there.
+    fn pass_residual_upstream(&mut self, residual: Flow) -> Result<Option<Statement>, OutOfRange> {
+        if residual == Flow::default() {
+            return Ok(None);
+        }
+
+        let statement = if residual.energy < 0 {
+            let deficit = Flow {
+                energy: -residual.energy,
+                co2: -residual.co2,
+            };
+            self.statement([self.upstreams.from, self.asset], deficit, Kind::Residual)?
+        } else {
+            self.statement([self.asset, self.upstreams.to], residual, Kind::Residual)?
+        };
+        Ok(Some(statement))
+    }
+
+    /// Makes a contract's statement and its counter. The energy has the CO2 intensity of the seller's position.
+    fn trade(
+        &mut self,
+        state: &ContractState,
+        energy: i128,
+        seller_position: Flow,
+    ) -> Result<(Statement, Statement), OutOfRange> {
+        let terms = &state.contract.terms;
+        let (trade_sides, counter_sides) = match terms.direction {
+            Direction::To => ([self.asset, state.partner], [self.upstreams.to, self.asset]),
+            Direction::From => ([state.partner, self.asset], [self.asset, self.upstreams.from]),
+        };
+        let flow = Flow {
+            energy,
+            co2: intensity(seller_position, energy),
+        };
+
+        let kind = Kind::Contract {
+            contract: terms.id.clone(),
+            value: MicroCurrency::new(value(terms, energy))?,
+        };
+        let trade = self.statement(trade_sides, flow, kind)?;
+
+        let contract = terms.id.clone();
+        let counter = self.statement(counter_sides, flow, Kind::Counter { contract })?;
+        Ok((trade, counter))
     }
 
     /// A partner as the seal sees it at this point.
     fn view(&self, book: &EpochBook, partner: AssetNum) -> PartnerView {
-        if book.past(partner).is_some() {
+        if book.sealed_part(partner).is_some() {
             return PartnerView::Sealed {};
         }
-        let mut position = book.open(partner).position();
+
+        let mut position = book.open_balance(partner).position();
         let moved = self.moved.get(&partner).copied().unwrap_or_default();
         position.energy += moved.energy;
         position.co2 += moved.co2;
@@ -107,7 +170,7 @@ impl ShadowLedger {
         claim: &Arc<Sealed>,
     ) -> Result<(), String> {
         let epoch = claim.seal.epoch;
-        let draft = self.draft_v1(asset, epoch, cursor.next())?;
+        let draft = self.draft_v1(asset, epoch, cursor.next_id())?;
         if draft.residual != claim.residual || draft.turns != claim.turns {
             return Err(format!(
                 "recomputed {}, but the ledger booked {}",
@@ -115,10 +178,12 @@ impl ShadowLedger {
                 mismatch::list(claim.statements())
             ));
         }
+
+        // Book the statements first, because the seal covers them.
         let book = self.book_of(epoch);
         for (statement, sides) in draft.statements().zip(&draft.sides) {
-            cursor.take_next();
-            book.add(statement, *sides, [true; 2]);
+            cursor.take_id();
+            book.add(statement, *sides, OpenSides::BOTH);
         }
         for (turn, age) in draft.turns.iter().zip(draft.ages) {
             if let Some((trade, _)) = &turn.booked {
@@ -126,7 +191,8 @@ impl ShadowLedger {
                 self.allocations.forget_others(epoch);
             }
         }
-        self.queue_seal(cursor, asset, (draft.seal, draft.sealed), claim, Rules::One);
+
+        self.queue_seal(cursor, asset, draft.seal, draft.balance, claim, Rules::One);
         Ok(())
     }
 
@@ -139,7 +205,8 @@ impl ShadowLedger {
     ) -> Result<Draft, String> {
         let book = self.books.get(&epoch).filter(|book| book.has_open(asset));
         let book = book.ok_or("there was nothing to seal")?;
-        let approvals = self.terms.counting(asset, &book.approvals(asset))?;
+
+        let approvals = self.terms.valid_approvals(asset, &book.approvals(asset))?;
         let draft = self.close(book, asset, epoch, first, approvals);
         draft.map_err(|error| error.to_string())
     }
@@ -152,81 +219,33 @@ impl ShadowLedger {
         first: StatementId,
         approvals: Vec<PublicKey>,
     ) -> Result<Draft, OutOfRange> {
-        let [upstream_from, upstream_to] = Rules::One.upstreams(self.terms.links_in(asset, epoch));
-        let mut ages = self.terms.served(asset, epoch);
-        ages.sort_by_key(|age| {
-            let owned = self.terms.contract(*age);
-            (owned.priority_in(epoch), &owned.contract.terms.id)
-        });
-        let (past, open) = (book.past(asset), book.open(asset));
+        let upstreams = Rules::One.upstreams(self.terms.links_in(asset, epoch));
+        let ages = self.merit_order_v1(asset, epoch);
+        let sealed_part = book.sealed_part(asset);
+        let open = book.open_balance(asset);
+
         let mut drafting = Drafting {
             names: &self.names,
             asset,
             epoch,
+            upstreams,
             next: first,
-            sealed: past.map(|past| past.sealed).unwrap_or_default(),
+            balance: sealed_part.map(|part| part.balance).unwrap_or_default(),
             sides: Vec::new(),
             moved: BTreeMap::new(),
         };
-        drafting.sealed.merge(&open);
+        drafting.balance.merge(&open);
+
+        // Register the partners before the residual is passed on, because an upstream may be one of them.
         for age in &ages {
-            drafting
-                .moved
-                .insert(self.terms.contract(*age).partner, Flow::default());
+            let partner = self.terms.contract(*age).partner;
+            drafting.moved.insert(partner, Flow::default());
         }
 
         let passed = open.residual();
-        let residual = if passed.energy < 0 {
-            let deficit = Flow {
-                energy: -passed.energy,
-                co2: -passed.co2,
-            };
-            Some(drafting.statement([upstream_from, asset], deficit, Kind::Residual)?)
-        } else if passed != Flow::default() {
-            Some(drafting.statement([asset, upstream_to], passed, Kind::Residual)?)
-        } else {
-            None
-        };
-
+        let residual = drafting.pass_residual_upstream(passed)?;
         let offered = open.position();
-        let mut position = offered.energy;
-        let mut turns = Vec::with_capacity(ages.len());
-        for age in &ages {
-            let owned = self.terms.contract(*age);
-            let (terms, partner) = (&owned.contract.terms, drafting.view(book, owned.partner));
-            let here = self.terms.booked_in(*age, epoch);
-            let turn = take(terms, here, owned.contract.balanced, position, partner);
-            let booked = match (turn.energy, partner) {
-                (0, _) | (_, PartnerView::Sealed {}) => None,
-                (energy, PartnerView::Open { position: theirs }) => {
-                    let (sold, source, trade, counter) = match terms.direction {
-                        Direction::To => (energy, offered, [asset, owned.partner], [upstream_to, asset]),
-                        Direction::From => (-energy, theirs, [owned.partner, asset], [asset, upstream_from]),
-                    };
-                    position -= sold;
-                    let flow = Flow {
-                        energy,
-                        co2: intensity(source, energy),
-                    };
-                    let kind = Kind::Contract {
-                        contract: terms.id.clone(),
-                        value: MicroCurrency::new(value(terms, energy))?,
-                    };
-                    let contract = terms.id.clone();
-                    Some((
-                        drafting.statement(trade, flow, kind)?,
-                        drafting.statement(counter, flow, Kind::Counter { contract })?,
-                    ))
-                }
-            };
-            turns.push(Turn {
-                contract: terms.id.clone(),
-                partner,
-                taken: Wh::new(turn.energy)?,
-                reason: turn.reason,
-                booked,
-            });
-        }
+        let turns = self.serve_contracts(&mut drafting, book, &ages, offered)?;
 
         let served = |turn: &Turn| Served {
             contract: turn.contract.clone(),
@@ -234,35 +253,93 @@ impl ShadowLedger {
             total: None,
             reason: turn.reason,
         };
-        let Drafting { sealed, sides, .. } = drafting;
-        let (all_in, all_out) = (sealed.total_in(), sealed.total_out());
+        let Drafting { balance, sides, .. } = drafting;
+        let total_in = balance.total_in();
+        let total_out = balance.total_out();
         let seal = Seal {
             cluster: self.cluster,
             asset: self.names.name(asset).clone(),
             epoch,
-            version: past.map_or(0, |past| past.version + 1),
+            version: sealed_part.map_or(0, |part| part.version + 1),
             watermark: 0,
             previous: Digest::ZERO,
             root: Digest::ZERO,
-            upstream_from: self.names.name(upstream_from).clone(),
-            upstream_to: self.names.name(upstream_to).clone(),
+            upstream_from: self.names.name(upstreams.from).clone(),
+            upstream_to: self.names.name(upstreams.to).clone(),
             residual: Wh::new(passed.energy)?,
             position: Wh::new(offered.energy)?,
             standing: None,
-            energy_in: Wh::new(all_in.energy)?,
-            energy_out: Wh::new(all_out.energy)?,
-            co2_in: GramsCo2::new(all_in.co2)?,
-            co2_out: GramsCo2::new(all_out.co2)?,
+            energy_in: Wh::new(total_in.energy)?,
+            energy_out: Wh::new(total_out.energy)?,
+            co2_in: GramsCo2::new(total_in.co2)?,
+            co2_out: GramsCo2::new(total_out.co2)?,
             contracts: turns.iter().map(served).collect(),
             approvals,
         };
         Ok(Draft {
             seal,
-            sealed,
+            balance,
             residual,
             turns,
             ages,
             sides,
         })
+    }
+
+    /// An asset's valid contracts under rules 1: by priority, then by id.
+    fn merit_order_v1(&self, asset: AssetNum, epoch: Epoch) -> Ages {
+        let mut ages = self.terms.served(asset, epoch);
+        ages.sort_by_key(|age| {
+            let state = self.terms.contract(*age);
+            (state.priority_in(epoch), &state.contract.terms.id)
+        });
+        ages
+    }
+
+    /// Gives each contract its turn. `offered` is the asset's position before the first; each sees what the earlier ones left of it.
+    fn serve_contracts(
+        &self,
+        drafting: &mut Drafting<'_>,
+        book: &EpochBook,
+        merit_order: &[u32],
+        offered: Flow,
+    ) -> Result<Vec<Turn>, OutOfRange> {
+        let mut position = offered.energy;
+        let mut turns = Vec::with_capacity(merit_order.len());
+        for age in merit_order {
+            let state = self.terms.contract(*age);
+            let terms = &state.contract.terms;
+            let partner = drafting.view(book, state.partner);
+            let booked_in_epoch = self.terms.booked_in(*age, drafting.epoch);
+            let taken = take(terms, booked_in_epoch, state.contract.balanced, position, partner);
+
+            let mut booked = None;
+            if taken.energy != 0
+                && let PartnerView::Open {
+                    position: partner_position,
+                } = partner
+            {
+                let seller_position = match terms.direction {
+                    Direction::To => {
+                        position -= taken.energy;
+                        offered
+                    }
+                    Direction::From => {
+                        position += taken.energy;
+                        partner_position
+                    }
+                };
+                booked = Some(drafting.trade(state, taken.energy, seller_position)?);
+            }
+
+            turns.push(Turn {
+                contract: terms.id.clone(),
+                partner,
+                taken: Wh::new(taken.energy)?,
+                reason: taken.reason,
+                booked,
+            });
+        }
+        Ok(turns)
     }
 }
