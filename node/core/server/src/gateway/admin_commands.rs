@@ -38,6 +38,7 @@ async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
         // one may still hand over.
         let _ = tokio::time::timeout(replica.timing().append, roll_call(replica, |_| true)).await;
     }
+
     Err(match replica.transfer_leader(Some(to)).await {
         Ok(leader) if leader == to => return Ok(()),
         Ok(leader) => AdminError::Impossible(format!(
@@ -61,26 +62,38 @@ pub(super) async fn execute(
 ) -> Result<AdminOutcome, AdminError> {
     match task {
         AdminTask::Transfer { to } => transfer(replica, to).await.map(|()| AdminOutcome::Leads(to)),
-        AdminTask::Snapshot {} => {
-            let waited = |error| {
-                match error {
-                WaitError::Deadline => AdminError::Unknown(
-                    "the snapshot timed out; it may still be running, or waiting for all blocks to be certified".to_owned(),
-                ),
-                WaitError::Stopped => AdminError::Stopping,
-            }
-            };
-            let covered = tokio::select! {
-                biased;
-                covered = replica.trigger_snapshot(SNAPSHOT_PATIENCE) => covered.map_err(waited)?,
-                why = checkpoints.stalled() => return Err(AdminError::Unknown(format!("the snapshot is still waiting: {why}"))),
-                why = stalled_certificate(ledger) => return Err(AdminError::Unknown(format!("the snapshot is still waiting, because {why}"))),
-            };
-            if let Some(index) = covered {
-                replica.purge(index).await.map_err(waited)?;
-            }
-            Ok(AdminOutcome::Snapshot(covered))
-        }
+        AdminTask::Snapshot {} => snapshot(replica, checkpoints, ledger)
+            .await
+            .map(AdminOutcome::Snapshot),
+    }
+}
+
+/// Takes a snapshot and deletes the log entries that it covers. Returns the index of the last one.
+async fn snapshot(
+    replica: &Replica,
+    checkpoints: &Checkpoints,
+    ledger: &RwLock<Ledger>,
+) -> Result<Option<u64>, AdminError> {
+    let covered = tokio::select! {
+        biased;
+        covered = replica.trigger_snapshot(SNAPSHOT_PATIENCE) => covered.map_err(snapshot_error)?,
+        why = checkpoints.stalled() => return Err(AdminError::Unknown(format!("the snapshot is still waiting: {why}"))),
+        why = stalled_certificate(ledger) => return Err(AdminError::Unknown(format!("the snapshot is still waiting, because {why}"))),
+    };
+
+    if let Some(index) = covered {
+        replica.purge(index).await.map_err(snapshot_error)?;
+    }
+    Ok(covered)
+}
+
+fn snapshot_error(error: WaitError) -> AdminError {
+    match error {
+        WaitError::Deadline => AdminError::Unknown(
+            "the snapshot timed out; it may still be running, or waiting for all blocks to be certified"
+                .to_owned(),
+        ),
+        WaitError::Stopped => AdminError::Stopping,
     }
 }
 

@@ -38,12 +38,13 @@ const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 impl Gateway {
     /// Whether this node is set to seal automatically, and its gateway key is missing or revoked.
     fn needs_gateway_key(&self) -> bool {
-        let (registry, own) = (
-            self.prober().registry(),
-            self.inner.gateway_key.as_ref().map(identity::public),
-        );
-        let accepted = registry.sealing_keys.as_ref().filter(|_| self.inner.sealing.auto);
-        accepted.is_some_and(|keys| own.is_none_or(|own| !keys.contains(&own)))
+        let registry = self.prober().registry();
+        let own = self.inner.gateway_key.as_ref().map(identity::public);
+
+        let Some(accepted) = &registry.sealing_keys else {
+            return false;
+        };
+        self.inner.sealing.auto && own.is_none_or(|own| !accepted.contains(&own))
     }
 
     /// Replaces an `expired` refusal with the original outcome, if a time jump expired the envelope but its nonce is still stored.
@@ -51,6 +52,7 @@ impl Gateway {
         if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
             return receipt;
         }
+
         match self.read_ledger().await.remembered(&envelope.id()) {
             Some((action, outcome)) if action == envelope.action_digest() => Receipt {
                 outcome: outcome.clone(),
@@ -62,6 +64,7 @@ impl Gateway {
     }
 }
 
+/// Tells fault injection that a write has taken effect, so that it can lose the response.
 fn note_commit(receipt: &Receipt) {
     if !receipt.duplicate && receipt.outcome.refusal().is_none() {
         lost_response::note_commit();
@@ -74,14 +77,17 @@ impl Backend for Gateway {
             if !self.inner.signs_for_all {
                 return Err(RequestError::UnsignedRefused);
             }
+
+            // A request with a nonce needs an envelope of its own, because the ledger recognises its retry by that nonce.
             let merges = nonce.is_none()
                 && coalescer::is_small(&action)
                 && coalescer::merges(&action, &*self.read_ledger().await);
-            match merges {
-                true => self.merge(action).await,
-                false => self.deliver_alone(action, nonce).await,
-            }
-            .inspect(note_commit)
+            let delivered = if merges {
+                self.merge(action).await
+            } else {
+                self.deliver_alone(action, nonce).await
+            };
+            delivered.inspect(note_commit)
         })
     }
 
@@ -282,6 +288,7 @@ impl Backend for Gateway {
         let Some(own) = own.filter(|own| own.last() >= index) else {
             return false;
         };
+
         // For a block that this node signed before a restart, look for its signature in the ledger.
         let node = self.inner.replica.status().id;
         let in_log = || {
@@ -303,6 +310,7 @@ impl Backend for Gateway {
                     }
                     ledger.applied().unwrap_or(0)
                 };
+
                 // The signatures arrive in a later log entry.
                 let left = deadline.saturating_duration_since(Instant::now());
                 if self.inner.replica.wait_applied(applied + 1, left).await.is_err() {
@@ -322,6 +330,7 @@ impl Backend for Gateway {
             {
                 return Err(AdminError::Repeated);
             }
+
             tracing::info!(task = ?order.order, nonce = order.nonce, "executing an admin command");
             let inner = &self.inner;
             admin_commands::execute(

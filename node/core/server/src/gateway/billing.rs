@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::log::voters::Voters;
 use ledger::query::trust::Trust;
-use ledger::{AssetId, Epoch, NodeId, Signature};
+use ledger::{AssetId, Epoch, Ledger, NodeId, Signature};
 use raft::AttachmentError;
 use tokio::sync::{SemaphorePermit, oneshot};
 use tokio::task::JoinSet;
@@ -44,30 +44,50 @@ const QUEUE: Duration = Duration::from_secs(5);
 const CHECKING: Duration = Duration::from_secs(5);
 const RECHECKING: Duration = Duration::from_secs(2);
 
+/// What a bill takes from one state of the ledger, before any waiting.
+struct Outline {
+    query: Query,
+    caveats: Caveats,
+    /// The epochs for which only a dry run can tell whether they need a caveat.
+    unchecked: Vec<Epoch>,
+    voters: Voters,
+}
+
+impl Outline {
+    fn of(ledger: &Ledger, asset: AssetId, period: Period) -> Outline {
+        let (mut caveats, unchecked) = Caveats::begin(ledger, &asset, &period);
+        caveats.add_open_trades(ledger, &asset, &period);
+        Outline {
+            query: Query::now(ledger, asset, period),
+            caveats,
+            unchecked,
+            voters: ledger.voters().clone(),
+        }
+    }
+}
+
 impl Gateway {
+    /// Assembles a bill's proof, and collects confirmations until they make a quorum or time is up.
     pub(super) async fn make_bill(
         &self,
         asset: AssetId,
         period: Period,
     ) -> Result<Result<Proof, TooLarge>, RequestError> {
         let _turn = self.billing_turn().await?;
-        let (mut caveats, unchecked, query, voters) = {
-            let ledger = self.inner.view.read();
-            let (mut caveats, unchecked) = Caveats::begin(&ledger, &asset, &period);
-            caveats.add_open_trades(&ledger, &asset, &period);
-            (
-                caveats,
-                unchecked,
-                Query::now(&ledger, asset, period),
-                ledger.voters().clone(),
-            )
-        };
+        let Outline {
+            query,
+            mut caveats,
+            unchecked,
+            voters,
+        } = Outline::of(&self.inner.view.read(), asset, period);
         self.check_epochs(&query, unchecked, &mut caveats)
             .await
             .map_err(damaged)?;
-        let request = match caveats.is_empty() {
-            true => Request::ConfirmBill(query.clone()),
-            false => Request::ConfirmBillWith(query.clone(), caveats.clone()),
+
+        let request = if caveats.is_empty() {
+            Request::ConfirmBill(query.clone())
+        } else {
+            Request::ConfirmBillWith(query.clone(), caveats.clone())
         };
         let request = peer_protocol::encode(&request);
 
@@ -75,6 +95,8 @@ impl Gateway {
         let (first, others) = self.split_voters(&voters);
         let ask = |node: NodeId| self.ask_one(node, request.clone(), PATIENCE);
         let mut asked: FuturesUnordered<_> = first.into_iter().map(ask).collect();
+
+        // The voters work while this node does. If it has no proof, their answers are not awaited.
         let started = Instant::now();
         let (assembled, done) = oneshot::channel();
         let own = async {
@@ -144,17 +166,19 @@ impl Gateway {
         epochs: Vec<Epoch>,
         caveats: &mut Caveats,
     ) -> Result<(), AttachmentError> {
-        let (archive, deadline) = (&self.inner.archive, Instant::now() + CHECKING);
+        let archive = &self.inner.archive;
+        let deadline = Instant::now() + CHECKING;
         for epoch in epochs {
             if Instant::now() >= deadline {
                 caveats.set(epoch, Reason::Unchecked);
                 continue;
             }
             let (run, revision) = archive.dry_run(epoch).await?;
-            // The bill lacks a correction that was made meanwhile.
-            match run.booked_after(&query.asset, query.entry) {
-                true => caveats.set(epoch, Reason::Due),
-                false => caveats.add(&query.asset, epoch, archive.outstanding(epoch, run, revision)),
+            if run.booked_after(&query.asset, query.entry) {
+                // The bill lacks a correction that was made meanwhile.
+                caveats.set(epoch, Reason::Due);
+            } else {
+                caveats.add(&query.asset, epoch, archive.outstanding(epoch, run, revision));
             }
             tokio::task::yield_now().await;
         }
@@ -163,7 +187,9 @@ impl Gateway {
 
     /// Whether this voter finds no caveat that a peer's bill lacks. It can't judge what has changed since the query.
     async fn accepts(&self, query: &Query, claimed: &Caveats) -> Result<bool, AttachmentError> {
-        let (archive, deadline) = (&self.inner.archive, Instant::now() + RECHECKING);
+        let archive = &self.inner.archive;
+        let deadline = Instant::now() + RECHECKING;
+
         let (mut found, unchecked) = {
             let ledger = self.inner.view.read();
             let (found, mut unchecked) = Caveats::begin(&ledger, &query.asset, &query.period);
@@ -174,6 +200,7 @@ impl Gateway {
             });
             (found, unchecked)
         };
+
         for epoch in unchecked {
             if Instant::now() >= deadline {
                 break;
@@ -184,19 +211,32 @@ impl Gateway {
             }
             tokio::task::yield_now().await;
         }
+
         Ok(claimed.cover(&found) || self.inner.view.read().terms_changed_after(query.entry))
     }
 
     /// The other voters that make a quorum with this node, reachable ones first, and the rest.
     pub(super) fn split_voters(&self, voters: &Voters) -> (Vec<NodeId>, Vec<NodeId>) {
-        let (own, unreachable) = (self.replica().status().id, self.prober().health().unreachable);
+        let own = self.replica().status().id;
+        let unreachable = self.prober().health().unreachable;
+
+        // Each node begins with the ids after its own, which spreads the work.
         let nodes: BTreeSet<NodeId> = voters.0.iter().flatten().map(|voter| voter.node).collect();
         let mut nodes: Vec<NodeId> = nodes.into_iter().filter(|node| *node != own).collect();
         nodes.sort_by_key(|node| (unreachable.contains_key(node), *node < own));
-        let mut asked = BTreeSet::from([own]);
-        nodes
-            .into_iter()
-            .partition(|node| !voters.certified_by(&asked) && asked.insert(*node))
+
+        let mut quorum = BTreeSet::from([own]);
+        let mut first = Vec::new();
+        let mut others = Vec::new();
+        for node in nodes {
+            if voters.certified_by(&quorum) {
+                others.push(node);
+            } else {
+                quorum.insert(node);
+                first.push(node);
+            }
+        }
+        (first, others)
     }
 
     /// The signatures that arrive before `give_up` ends.
@@ -211,6 +251,7 @@ impl Gateway {
         let ask = |&node: &NodeId| self.ask_one(node, request.clone(), patience);
         let asked: FuturesUnordered<_> = nodes.iter().map(ask).collect();
         let answers: Vec<_> = asked.take_until(give_up).collect().await;
+
         let mut answers: Vec<_> = answers.into_iter().flatten().collect();
         answers.sort_by_key(|(node, _)| *node);
         answers
@@ -239,13 +280,18 @@ impl Gateway {
             let turn = timeout_at(deadline, self.inner.peers.confirming.acquire());
             let _turn = turn.await.ok()?.ok()?;
 
+            // The block releases the ledger's lock before the dry runs.
             {
                 let ledger = self.inner.view.read();
                 query.period.clock(ledger.epoch_ms()?).ok()?;
                 let is_certified = query.block == 0 || ledger.block(query.block)?.certified;
-                (is_certified && query.block <= query.entry).then_some(())?;
+                if !is_certified || query.block > query.entry {
+                    return None;
+                }
             }
-            self.accepts(&query, &caveats).await.ok()?.then_some(())?;
+            if !self.accepts(&query, &caveats).await.ok()? {
+                return None;
+            }
 
             let proof = self.assemble(query).await.ok()?.ok()?;
             let reference = raft::block_in_place(|| proof.with_caveats(caveats).reference());

@@ -2,12 +2,14 @@
 //!
 //! A voter gets only the query, never a result, so it can sign nothing but what its own ledger and archive give.
 
+use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use ledger::log::voters::Voters;
 use ledger::model::record::Signatures;
 use ledger::{NodeId, Signature};
 use tokio::sync::{Mutex, oneshot};
@@ -54,54 +56,53 @@ impl Gateway {
         }
     }
 
+    /// Computes a run. For a final one, the voters compute it at the same time, and their signatures are collected.
     async fn compute_and_confirm(&self, job: &Job) -> Result<Finished, RunError> {
         let _turn = self.inner.peers.runs.for_clients.lock().await;
         let voters = self.inner.view.read().voters().clone();
         let (first, others) = self.split_voters(&voters);
-        let (request, started) = (Request::ConfirmRun(job.query.clone()), Instant::now());
-        let ((begin, begun), (end, ended)) = (oneshot::channel::<()>(), oneshot::channel::<bool>());
+        let request = Request::ConfirmRun(job.query.clone());
+        let started = Instant::now();
+
+        // The first voters are asked only once the run looks signable here, and are awaited only if it turns out to be.
+        let (tell_looks_signable, looks_signable) = oneshot::channel::<()>();
+        let (tell_is_signable, is_signable) = oneshot::channel::<bool>();
         let own = async {
             let on_signable = move || {
-                let _ = begin.send(());
+                let _ = tell_looks_signable.send(());
             };
             let computed = self.compute_run(&job.query, &job.progress, on_signable).await;
-            let _ = end.send(
-                computed
-                    .as_ref()
-                    .is_ok_and(|computed| computed.signable().is_some()),
-            );
+            let can_be_signed = computed
+                .as_ref()
+                .is_ok_and(|computed| computed.signable().is_some());
+            let _ = tell_is_signable.send(can_be_signed);
             (computed, started.elapsed())
         };
         let give_up = async {
-            if ended.await == Ok(true) {
+            if is_signable.await == Ok(true) {
                 sleep(2 * started.elapsed() + GRACE).await;
             }
         };
         let theirs = async {
-            match job.is_final && begun.await.is_ok() {
-                true => self.ask(&first, &request, PATIENCE, give_up).await,
-                false => Vec::new(),
+            if job.is_final && looks_signable.await.is_ok() {
+                self.ask(&first, &request, PATIENCE, give_up).await
+            } else {
+                Vec::new()
             }
         };
         let ((computed, took), mut answers) = tokio::join!(own, theirs);
-        let (computed, mut signatures) = (computed?, None);
-        if let Some(message) = self.run_message(&job.query, &computed).filter(|_| job.is_final) {
-            let quorum = |answers: &[(NodeId, Signature)]| -> Option<Signatures> {
-                let valid = answers.iter().filter_map(|&(node, signature)| {
-                    let key = voters.key(node).filter(|key| key.verify(&message, &signature))?;
-                    Some((node, (key, signature)))
-                });
-                let (nodes, signatures): (std::collections::BTreeSet<_>, _) = valid.unzip();
-                voters.certified_by(&nodes).then_some(signatures)
-            };
+        let computed = computed?;
+
+        let mut signatures = None;
+        if let Some(message) = self.run_message(&job.query, &computed)
+            && job.is_final
+        {
             answers.push((self.replica().status().id, self.sign(&message)));
-            if quorum(&answers).is_none() {
-                answers.extend(
-                    self.ask(&others, &request, PATIENCE, sleep(3 * took + GRACE))
-                        .await,
-                );
+            if quorum(&voters, &message, &answers).is_none() {
+                let give_up = sleep(3 * took + GRACE);
+                answers.extend(self.ask(&others, &request, PATIENCE, give_up).await);
             }
-            signatures = quorum(&answers);
+            signatures = quorum(&voters, &message, &answers);
         }
         Ok(Finished { computed, signatures })
     }
@@ -126,10 +127,12 @@ impl Gateway {
 
     /// The message that this node may sign for a run that it has computed.
     fn run_message(&self, query: &Query, computed: &Computed) -> Option<Vec<u8>> {
+        let run = computed.signable()?;
+
         // Never sign the recomputation of a recorded run, because it skips the checks of the seals.
-        let run = computed
-            .signable()
-            .filter(|_| query.recorded.is_none() && !self.inner.alarms.raised())?;
+        if query.recorded.is_some() || self.inner.alarms.raised() {
+            return None;
+        }
         Some(run.header().signed_bytes(self.inner.cluster, &query.community))
     }
 
@@ -140,6 +143,7 @@ impl Gateway {
         task.spawn(timeout(PATIENCE, async move {
             self.replica().wait_applied(query.entry, GRACE).await.ok()?;
             let _turn = self.inner.peers.runs.for_peers.lock().await;
+
             let computed = self.compute_run(&query, &Progress::default(), || ()).await;
             let computed = computed
                 .inspect_err(|error| tracing::warn!(%error, "can't confirm a billing run"))
@@ -148,4 +152,14 @@ impl Gateway {
         }));
         task.join_next().await?.ok()?.ok()?
     }
+}
+
+/// The valid signatures of a message among the answers, if they make a quorum.
+fn quorum(voters: &Voters, message: &[u8], answers: &[(NodeId, Signature)]) -> Option<Signatures> {
+    let valid = answers.iter().filter_map(|&(node, signature)| {
+        let key = voters.key(node).filter(|key| key.verify(message, &signature))?;
+        Some((node, (key, signature)))
+    });
+    let (nodes, signatures): (BTreeSet<_>, _) = valid.unzip();
+    voters.certified_by(&nodes).then_some(signatures)
 }

@@ -123,10 +123,11 @@ struct Waiting {
 #[derive(Default)]
 pub(crate) struct Coalescer(Mutex<BTreeMap<QueueId, State>>);
 
-/// The queued requests and the number of envelopes in flight.
+/// One queue.
 #[derive(Default)]
 struct State {
     queue: VecDeque<Waiting>,
+    /// The number of tasks that drain the queue. Each has at most one envelope in flight.
     in_flight: usize,
 }
 
@@ -136,9 +137,12 @@ impl Coalescer {
         let mut queues = self.0.lock();
         let state = queues.entry(queue_of(&waiting.action)).or_default();
         state.queue.push_back(waiting);
-        let more = state.in_flight < IN_FLIGHT;
-        state.in_flight += usize::from(more);
-        more
+
+        let needs_task = state.in_flight < IN_FLIGHT;
+        if needs_task {
+            state.in_flight += 1;
+        }
+        needs_task
     }
 
     /// Returns requests to the front of the queue. They have had no effect, and not all of them have timed out.
@@ -154,6 +158,7 @@ impl Coalescer {
     fn take(&self, id: &QueueId, now: Instant) -> Option<Vec<Waiting>> {
         let mut queues = self.0.lock();
         let state = queues.get_mut(id)?;
+
         let mut taken = Vec::new();
         let mut bytes = 0;
         while bytes < ENVELOPE_BYTES
@@ -170,6 +175,8 @@ impl Coalescer {
                 taken.push(next);
             }
         }
+
+        // The task ends under the same lock under which `push` counts it, so no request is left without one.
         if taken.is_empty() {
             state.in_flight -= 1;
             if state.in_flight == 0 {
@@ -184,7 +191,7 @@ impl Coalescer {
 impl Gateway {
     /// Submits a request that [`merges`] together with the other queued requests.
     pub(super) async fn merge(&self, action: Action) -> Result<Receipt, RequestError> {
-        let (_place, Deadlines { last: deadline, .. }) = self.begin()?;
+        let (_slot, Deadlines { last: deadline, .. }) = self.begin()?;
         let (answer, outcome) = oneshot::channel();
         let id = queue_of(&action);
         let waiting = Waiting {
@@ -192,14 +199,16 @@ impl Gateway {
             deadline,
             answer,
         };
+
         if self.inner.coalescer.push(waiting) {
             // Deliver in a separate task, so that cancelling this request doesn't cancel those merged with it. The task reads
             // the queue only once it is scheduled, so it also picks up the requests that arrived at the same time.
             let gateway = self.clone();
             self.inner
                 .supervisor
-                .spawn_once("request coalescer", async move { gateway.carry(id).await });
+                .spawn_once("request coalescer", async move { gateway.drain_queue(id).await });
         }
+
         // Enforce this request's own deadline, because the envelope is retried until the latest of the merged ones.
         let outcome = tokio::time::timeout_at(deadline + REPLY_GRACE, outcome).await;
         outcome
@@ -209,7 +218,7 @@ impl Gateway {
     }
 
     /// Delivers the queued requests, one envelope at a time, until the queue is empty.
-    async fn carry(&self, id: QueueId) {
+    async fn drain_queue(&self, id: QueueId) {
         while let Some(taken) = self.inner.coalescer.take(&id, Instant::now()) {
             let deadlines = || taken.iter().map(|waiting| waiting.deadline);
             let until = Deadlines {
@@ -217,11 +226,15 @@ impl Gateway {
                 last: deadlines().max().unwrap_or_else(Instant::now),
             };
             let merged = concatenate(&taken);
-            let (_, outcome) = self.deliver_own(merged, None, until).await;
+            let outcome = self.deliver_as_gateway(merged, None, until).await;
+
+            // The envelope had no effect, and only the earliest deadline has passed. The other requests get another chance.
             if matches!(outcome, Err(RequestError::NoLeader)) {
                 self.inner.coalescer.put_back(&id, taken);
                 continue;
             }
+
+            // The statements are in the order of the requests, so each request's part begins where the previous one ends.
             let mut offset = 0;
             for waiting in taken {
                 let count = u32::try_from(count_of(&waiting.action)).unwrap_or(u32::MAX);

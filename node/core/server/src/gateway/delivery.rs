@@ -1,5 +1,8 @@
-//! Signs an envelope and retries it until it is applied or times out. Envelopes go through the batcher; an admin action that
-//! the leader checks goes there alone, so that its refusal can be returned.
+//! Signs an envelope and retries it until it is applied or times out.
+//!
+//! - Every attempt at a request has the same signer and nonce, so the ledger executes at most one (see [`super`]).
+//! - Once an attempt may have reached the log, the request ends only with its receipt or with `Unknown`.
+//! - Envelopes go through the batcher. An admin action that the leader checks goes there alone, so that its refusal can be returned.
 
 use std::time::Duration;
 
@@ -7,7 +10,7 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical;
 use ledger::log::envelope::LIFETIME_MS;
-use ledger::{Action, Envelope, Nonce, Refusal};
+use ledger::{Action, Envelope, Nonce, Refusal, Timestamp};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -19,54 +22,72 @@ use crate::backend::{Backend as _, Receipt, RequestError, late_signature};
 use crate::keys::identity::sign_envelope;
 
 /// The number of entries by which the actors may lag before the node stops accepting writes.
-const BACKLOG_LIMIT: u64 = 4_096;
+const MAX_BACKLOG: u64 = 4_096;
 
 /// The lifetime in milliseconds that an idempotency key may lose between signing and applying before it is renewed.
-const SHORTENED_MS: u64 = 120_000;
+const MAX_LOST_LIFETIME_MS: u64 = 120_000;
+
+/// The pause between two attempts starts at this, and doubles up to [`MAX_PAUSE`].
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_millis(500);
+
+/// The result of a successful attempt.
+enum Sent {
+    /// The envelope is committed. Its receipt follows when this node applies it.
+    Committed,
+    /// The envelope must stay out of the log, and this is its receipt.
+    Answered(Box<Receipt>),
+}
 
 impl Gateway {
-    /// Delivers an action in an envelope signed by the gateway, and returns the action to the caller.
-    ///
-    /// The envelope gets the longest lifetime allowed, by this node's view of the ledger's time. If the envelope
-    /// is refused as untimely, it is resent with the same nonce, based on the time of the refusal.
-    pub(super) async fn deliver_own(
+    /// Delivers an action in an envelope signed with the gateway key.
+    pub(super) async fn deliver_as_gateway(
         &self,
         action: Action,
-        nonce: Option<Nonce>,
+        caller_nonce: Option<Nonce>,
         until: Deadlines,
-    ) -> (Action, Result<Receipt, RequestError>) {
-        match &self.inner.gateway_key {
-            Some(key) => self.deliver_with(key, action, nonce, until).await,
-            None => (action, Err(RequestError::UnsignedRefused)),
-        }
+    ) -> Result<Receipt, RequestError> {
+        let Some(key) = &self.inner.gateway_key else {
+            return Err(RequestError::UnsignedRefused);
+        };
+        self.sign_and_deliver(key, action, caller_nonce, until).await
     }
 
-    async fn deliver_with(
+    /// Signs an action and delivers it. A caller that may retry the request passes its own nonce, such as that of an idempotency key.
+    ///
+    /// The envelope gets the longest lifetime allowed, by this node's view of the ledger's time.
+    async fn sign_and_deliver(
         &self,
         key: &SigningKey,
         mut action: Action,
-        nonce: Option<Nonce>,
+        caller_nonce: Option<Nonce>,
         until: Deadlines,
-    ) -> (Action, Result<Receipt, RequestError>) {
-        let is_keyed = nonce.is_some();
-        let nonce = nonce.unwrap_or_else(|| self.inner.entropy.nonce());
-        let mut now = self.read_ledger().await.now();
+    ) -> Result<Receipt, RequestError> {
+        // The nonce is chosen once, so that the ledger takes all envelopes below for the same request.
+        let nonce = caller_nonce.unwrap_or_else(|| self.inner.entropy.nonce());
+        let sign = |action, now: Timestamp| {
+            sign_envelope(key, self.inner.cluster, nonce, now.plus(LIFETIME_MS), action)
+        };
+
+        let mut signed_at = self.read_ledger().await.now();
         loop {
-            let not_after = now.plus(LIFETIME_MS);
-            let envelope = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
-            let delivered = self.deliver(&envelope, until).await;
+            let envelope = sign(action, signed_at);
+            let receipt = self.deliver(&envelope, until).await?;
             action = envelope.action;
-            match delivered {
-                Ok(receipt) if is_untimely(&receipt) && receipt.now != now => now = receipt.now,
-                Ok(receipt) if is_keyed && receipt.now > now.plus(SHORTENED_MS) => {
-                    // A time jump has shortened the idempotency key's lifetime. Resending extends it, and doesn't change the outcome.
-                    let not_after = receipt.now.plus(LIFETIME_MS);
-                    let renewal = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
-                    let _ = self.deliver(&renewal, until).await;
-                    return (renewal.action, Ok(receipt));
-                }
-                delivered => return (action, delivered),
+
+            // This node's view of the time was wrong, so sign again with the time of the refusal.
+            if is_untimely(&receipt) && receipt.now != signed_at {
+                signed_at = receipt.now;
+                continue;
             }
+
+            // A time jump has shortened the time for which the caller's retries are recognised. Sending the action again with a later
+            // expiry extends it, and doesn't change the outcome.
+            if caller_nonce.is_some() && receipt.now > signed_at.plus(MAX_LOST_LIFETIME_MS) {
+                let renewal = sign(action, receipt.now);
+                let _ = self.deliver(&renewal, until).await;
+            }
+            return Ok(receipt);
         }
     }
 
@@ -74,17 +95,20 @@ impl Gateway {
     pub(super) async fn deliver_alone(
         &self,
         action: Action,
-        nonce: Option<Nonce>,
+        caller_nonce: Option<Nonce>,
     ) -> Result<Receipt, RequestError> {
-        let (_place, until) = self.begin()?;
+        let (_slot, until) = self.begin()?;
+
         // An idempotency key's expiry is computed from this node's ledger time, so catch up first if that may be stale.
-        if nonce.is_some() && !self.inner.freshness.holds(self.read_ledger().await.now()) {
+        if caller_nonce.is_some() && !self.inner.freshness.holds(self.read_ledger().await.now()) {
             let caught_up = tokio::time::timeout_at(until.first, self.barrier()).await;
             caught_up.unwrap_or(Err(RequestError::NoLeader))?;
         }
-        self.deliver_own(action, nonce, until).await.1
+
+        self.deliver_as_gateway(action, caller_nonce, until).await
     }
 
+    /// Fails if an alarm is raised, because the node then accepts no writes.
     pub(super) fn check_alarms(&self) -> Result<(), RequestError> {
         if !self.alarms().raised() {
             return Ok(());
@@ -94,75 +118,87 @@ impl Gateway {
         Err(RequestError::Alarmed { reason })
     }
 
-    /// Offers an envelope to the leader until it is applied on this node or the deadline passes.
+    /// Waits until this node can accept an envelope, and offers it to the leader until it is applied here or the deadline passes.
     pub(super) async fn deliver(
         &self,
         envelope: &Envelope,
-        until: Deadlines,
+        mut until: Deadlines,
     ) -> Result<Receipt, RequestError> {
-        let inner = &*self.inner;
         self.check_alarms()?;
         self.check_resources(envelope).await?;
-        if inner.backlog.messages() > BACKLOG_LIMIT {
+        if self.inner.backlog.messages() > MAX_BACKLOG {
             return Err(RequestError::Busy {
                 retry_after: Duration::from_secs(1),
             });
         }
-        let until = match self.is_checked(envelope) {
-            true => Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE)),
-            false => until,
-        };
+
+        // The leader's check may take longer than an ordinary request is allowed to.
+        if self.needs_leader_check(envelope) {
+            until = Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE));
+        }
+
         self.await_readable(&envelope.action, until.first).await?;
         self.pace_sealing(&envelope.action, until).await;
-        let _room = self.room_for_archived(&envelope.action, until).await?;
+        let _archive_budget = self.room_for_archived(&envelope.action, until).await?;
+
+        self.offer_until_applied(envelope, until).await
+    }
+
+    /// The retry loop. Each attempt sends the same bytes.
+    async fn offer_until_applied(
+        &self,
+        envelope: &Envelope,
+        until: Deadlines,
+    ) -> Result<Receipt, RequestError> {
+        // Register before the first attempt, because the envelope may be applied here before the leader's response arrives.
         let bytes = Bytes::from(envelope.to_bytes());
-        let mut waiter = inner.waiters.register(envelope, bytes.clone());
+        let mut waiter = self.inner.waiters.register(envelope, bytes.clone());
+
         // Whether any attempt had an unknown outcome. Until then, a failure guarantees that the envelope had no effect.
-        let mut uncertain = false;
-        let mut pause = Duration::from_millis(10);
+        let mut may_be_in_log = false;
+        let mut pause = FIRST_PAUSE;
         loop {
-            let offer = self.send(envelope, bytes.clone());
-            let why = tokio::select! {
+            let attempt = self.send(envelope, bytes.clone());
+            let sent = tokio::select! {
                 biased;
                 receipt = &mut waiter.receipt => return receipt.map_err(|_| RequestError::Unknown),
-                offered = offer => match offered {
-                    Ok(Some(unlogged)) => return Ok(unlogged),
-                    offered => offered.err(),
-                },
+                sent = attempt => sent,
                 () = tokio::time::sleep_until(until.last) => return Err(RequestError::Unknown),
             };
-            // After an attempt with an unknown outcome, a later rejection no longer proves that nothing was committed.
-            match why {
-                // The envelope is committed, so wait until this node has applied it.
-                None => {
+
+            match sent {
+                Ok(Sent::Answered(receipt)) => return Ok(*receipt),
+                Ok(Sent::Committed) => {
                     let receipt = tokio::time::timeout_at(until.last, &mut waiter.receipt).await;
                     return receipt.ok().and_then(Result::ok).ok_or(RequestError::Unknown);
                 }
-                Some(NotProposed::TooLarge) if !uncertain => return Err(RequestError::TooLarge),
-                Some(NotProposed::Stopping) if !uncertain => return Err(RequestError::Stopping),
-                Some(NotProposed::Refused(why)) if !uncertain => {
-                    return Err(RequestError::ChangeRefused(why));
-                }
-                Some(NotProposed::TooLarge | NotProposed::Stopping | NotProposed::Refused(_)) => {
-                    return Err(RequestError::Unknown);
-                }
-                Some(NotProposed::Unknown) => uncertain = true,
-                Some(NotProposed::NoLeader | NotProposed::Busy) => {}
+
+                // These may pass, so try again.
+                Err(NotProposed::Unknown) => may_be_in_log = true,
+                Err(NotProposed::NoLeader | NotProposed::Busy) => {}
+
+                // After an attempt with an unknown outcome, a later rejection no longer proves that nothing was committed.
+                Err(_) if may_be_in_log => return Err(RequestError::Unknown),
+                Err(NotProposed::TooLarge) => return Err(RequestError::TooLarge),
+                Err(NotProposed::Stopping) => return Err(RequestError::Stopping),
+                Err(NotProposed::Refused(why)) => return Err(RequestError::ChangeRefused(why)),
             }
+
             // Wait for the outcome, a new leader, or a little while; then offer it again.
-            let mut status = inner.replica.watch_status();
+            let mut status = self.inner.replica.watch_status();
             let leader = status.borrow_and_update().leader;
+            let deadline = if may_be_in_log { until.last } else { until.first };
             tokio::select! {
                 biased;
                 receipt = &mut waiter.receipt => return receipt.map_err(|_| RequestError::Unknown),
-                () = tokio::time::sleep_until(if uncertain { until.last } else { until.first }) => {
-                    return Err(if uncertain { RequestError::Unknown } else { RequestError::NoLeader });
+                () = tokio::time::sleep_until(deadline) => {
+                    return Err(if may_be_in_log { RequestError::Unknown } else { RequestError::NoLeader });
                 }
                 // Once the replica has stopped this fails at once, and only the pause keeps the loop from spinning.
                 Ok(_) = status.wait_for(|status| status.leader != leader) => {}
                 () = tokio::time::sleep(pause) => {}
             }
-            pause = (pause * 2).min(Duration::from_millis(500));
+            pause = (pause * 2).min(MAX_PAUSE);
         }
     }
 
@@ -188,8 +224,8 @@ impl Gateway {
         // This takes no request slot, because each of the node's few tasks has only one request at a time.
         self.check_member()?;
         let until = Deadlines::one(Instant::now() + self.inner.patience);
-        let delivered = self.deliver_with(&self.inner.node_key, action, None, until);
-        delivered.await.1
+        self.sign_and_deliver(&self.inner.node_key, action, None, until)
+            .await
     }
 
     /// Offers encoded envelopes or attestations to the current leader, without retrying.
@@ -205,6 +241,7 @@ impl Gateway {
             forwarded: false,
             answer,
         };
+
         self.inner
             .offers
             .send(offer)
@@ -213,7 +250,7 @@ impl Gateway {
         outcome.await.unwrap_or(Err(NotProposed::Unknown))
     }
 
-    fn is_checked(&self, envelope: &Envelope) -> bool {
+    fn needs_leader_check(&self, envelope: &Envelope) -> bool {
         membership_check::is_checked(&envelope.action, self.is_joint())
     }
 
@@ -222,17 +259,20 @@ impl Gateway {
         self.inner.is_private
     }
 
-    /// Offers an envelope once, or returns its receipt if it must stay out of the log. `bytes` is its canonical encoding.
-    async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<Option<Receipt>, NotProposed> {
-        if !self.is_checked(envelope) {
-            return self.offer(vec![bytes], Vec::new()).await.map(|()| None);
+    /// Makes one attempt at getting an envelope into the log. `bytes` is its canonical encoding.
+    async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<Sent, NotProposed> {
+        if !self.needs_leader_check(envelope) {
+            self.offer(vec![bytes], Vec::new()).await?;
+            return Ok(Sent::Committed);
         }
+
         // Boxed, so that the futures of ordinary writes stay small.
         Box::pin(async {
-            match self.receipt_if_late(envelope).await? {
-                None => self.send_change(envelope, bytes).await.map(|()| None),
-                late => Ok(late),
+            if let Some(receipt) = self.receipt_if_late(envelope).await? {
+                return Ok(Sent::Answered(Box::new(receipt)));
             }
+            self.send_change(envelope, bytes).await?;
+            Ok(Sent::Committed)
         })
         .await
     }
@@ -243,6 +283,7 @@ impl Gateway {
         if late_signature::outcome(&*self.read_ledger().await, envelope).is_none() {
             return Ok(None);
         }
+
         self.barrier().await.map_err(|_| NotProposed::NoLeader)?;
         let ledger = self.read_ledger().await;
         Ok(late_signature::outcome(&ledger, envelope).map(|outcome| Receipt {
@@ -254,6 +295,7 @@ impl Gateway {
         }))
     }
 
+    /// Sends an admin action to the leader, which checks it before proposing it.
     async fn send_change(&self, envelope: &Envelope, bytes: Bytes) -> Result<(), NotProposed> {
         let replica = self.replica();
         let status = replica.status();
@@ -261,12 +303,14 @@ impl Gateway {
         if leader == status.id {
             return self.inner.peers.change_members(envelope).await;
         }
+
         let request = peer_protocol::encode(&Request::ChangeMembers(bytes.clone()));
         let called = call_leader(replica, leader, request).await;
         if called.as_deref().ok().and_then(peer_protocol::decode) != Some(Response::Malformed) {
             return propose_result(called);
         }
-        // The leader runs an older build.
+
+        // The leader runs an older build, which has no check, so check here and send the envelope like any other.
         self.barrier().await.map_err(|_| NotProposed::NoLeader)?;
         membership_check::check_as_follower(replica, &self.inner.ledger, envelope).await?;
         self.offer(vec![bytes], Vec::new()).await

@@ -16,20 +16,29 @@ const LAG: Duration = Duration::from_secs(60);
 
 /// The last moment at which this node was up to date, and the ledger's time then.
 #[derive(Debug, Default)]
-pub(crate) struct Freshness(Mutex<Option<(Instant, Timestamp)>>);
+pub(crate) struct Freshness(Mutex<Option<CaughtUp>>);
+
+#[derive(Clone, Copy, Debug)]
+struct CaughtUp {
+    at: Instant,
+    ledger_time: Timestamp,
+}
 
 impl Freshness {
     /// Records that all committed entries are applied locally, at ledger time `now`.
     pub(super) fn renew(&self, now: Timestamp) {
-        *self.0.lock() = Some((Instant::now(), now));
+        *self.0.lock() = Some(CaughtUp {
+            at: Instant::now(),
+            ledger_time: now,
+        });
     }
 
     /// Whether a ledger at time `now` is up to date to within two minutes.
     pub(super) fn holds(&self, now: Timestamp) -> bool {
-        self.0.lock().is_some_and(|(at, then)| {
+        self.0.lock().is_some_and(|CaughtUp { at, ledger_time }| {
             let passed = millis(at.elapsed().saturating_sub(LAG));
-            let earliest = then.plus(passed.saturating_mul(2));
-            // The upper bound detects a time jump, after which `then` no longer bounds the current time.
+            let earliest = ledger_time.plus(passed.saturating_mul(2));
+            // The upper bound detects a time jump, after which `ledger_time` no longer bounds the current time.
             (earliest..=earliest.plus(4 * millis(LAG))).contains(&now)
         })
     }

@@ -16,15 +16,23 @@ const ENTRY_PATIENCE: Duration = Duration::from_secs(10);
 
 /// The entry that a follower has been waiting for, and since when.
 #[derive(Default)]
-pub(super) struct AwaitedEntry(Option<(u64, Instant)>);
+pub(super) struct AwaitedEntry(Option<Lacked>);
+
+#[derive(Clone, Copy)]
+struct Lacked {
+    index: u64,
+    since: Instant,
+}
 
 impl AwaitedEntry {
     /// Records the first committed entry that the node lacks, and returns for how long it has lacked it, if that is too long.
     fn observe(&mut self, lacked: Option<u64>, now: Instant) -> Option<Duration> {
-        if self.0.map(|(index, _)| index) != lacked {
-            self.0 = lacked.map(|index| (index, now));
+        if self.0.map(|known| known.index) != lacked {
+            self.0 = lacked.map(|index| Lacked { index, since: now });
         }
-        Some(now - self.0?.1).filter(|waited| *waited >= ENTRY_PATIENCE)
+
+        let waited = now - self.0?.since;
+        (waited >= ENTRY_PATIENCE).then_some(waited)
     }
 }
 
@@ -34,6 +42,7 @@ impl Gateway {
         loop {
             sleep(INTERVAL).await;
             if !self.has_leader_link() {
+                // Diagnose the link until it is back.
                 tokio::select! {
                     biased;
                     () = async { while !self.has_leader_link() { sleep(INTERVAL).await } } => {}
@@ -55,14 +64,18 @@ impl Gateway {
 
     /// Repeatedly asks the peers whether there is a leader that this node lacks a link with.
     async fn diagnose_leader_link(&self) {
-        let (since, timing) = (Instant::now(), self.replica().timing());
+        let since = Instant::now();
+        let timing = self.replica().timing();
         let term = self.replica().status().term;
+
         // Wait until the peers would have noticed that the leader is dead.
         sleep(2 * timing.election_max).await;
+
         let mut previous = None;
         while !self.prober().is_removed() {
             let link = self.replica().leader_link().await;
             let broken = link.filter(|link| !(link.inbound && link.outbound));
+
             // A single result may be due to an election or a reconnect, unless the same leader as before can't be dialled.
             let is_certain = broken.is_some_and(|link| !link.outbound && link.term == term);
             if is_certain || broken == previous {
@@ -70,6 +83,7 @@ impl Gateway {
                     .majority
                     .set_broken_link(broken.map(|link| (link, since.elapsed())));
             }
+
             previous = broken;
             sleep(cadence::probe(timing)).await;
         }
@@ -80,11 +94,13 @@ impl Gateway {
     pub(super) fn check_entries(&self, awaited: &mut AwaitedEntry, read_point: Option<u64>) {
         let status = self.replica().status();
         let leader = self.replica().live_leader().filter(|leader| *leader != status.id);
+
         // The log may be longer, but with entries that the leader has yet to replace.
-        let has = status.committed.max(status.applied);
-        let is_behind = leader.is_some() && read_point > has && !self.inner.disk_watchdog.is_hung();
-        let lacked = is_behind.then(|| has.map_or(0, |index| index + 1));
+        let newest_held = status.committed.max(status.applied);
+        let is_behind = leader.is_some() && read_point > newest_held && !self.inner.disk_watchdog.is_hung();
+        let lacked = is_behind.then(|| newest_held.map_or(0, |index| index + 1));
         let stall = leader.zip(awaited.observe(lacked, Instant::now()));
+
         let before = std::mem::replace(&mut self.stalls().entries, stall);
         match (before, stall) {
             (None, Some((leader, _))) => {

@@ -16,10 +16,10 @@ use super::cadence;
 
 /// The result of the latest read rounds. Clones share it.
 #[derive(Clone, Debug)]
-pub(crate) struct MajorityMonitor(Arc<Mutex<Shown>>);
+pub(crate) struct MajorityMonitor(Arc<Mutex<State>>);
 
 #[derive(Debug)]
-struct Shown {
+struct State {
     /// The time without a response after which the majority counts as lost. It is longer than an election.
     patience: Duration,
     /// The last time at which a majority was known to be reachable.
@@ -35,36 +35,40 @@ struct Shown {
 impl MajorityMonitor {
     /// Creates the monitor for a starting node, which gets the usual timeout.
     pub(crate) fn new(timing: &raft::Timing) -> MajorityMonitor {
-        let shown = Shown {
+        let state = State {
             patience: cadence::majority_check(timing) + timing.append,
             answered: Instant::now(),
             committed: None,
             silent_for: None,
             broken_link: None,
         };
-        MajorityMonitor(Arc::new(Mutex::new(shown)))
+        MajorityMonitor(Arc::new(Mutex::new(state)))
     }
 
     /// Records that a read point requested at `asked` was received.
     pub(super) fn answered(&self, asked: Instant) {
-        let mut shown = self.0.lock();
-        (shown.answered, shown.silent_for) = (asked, None);
+        let mut state = self.0.lock();
+        state.answered = asked;
+        state.silent_for = None;
     }
 
     /// Records another failed request for a read point. `committed` is the last known commit index.
     pub(super) fn silent(&self, committed: Option<u64>) {
-        let mut shown = self.0.lock();
-        if committed > shown.committed {
-            (shown.answered, shown.committed) = (Instant::now(), committed);
+        let mut state = self.0.lock();
+        if committed > state.committed {
+            // Only a majority can have committed the new entries.
+            state.answered = Instant::now();
+            state.committed = committed;
         }
-        let silent = shown.answered.elapsed();
-        shown.silent_for = (silent > shown.patience).then_some(silent);
+
+        let silent = state.answered.elapsed();
+        state.silent_for = (silent > state.patience).then_some(silent);
     }
 
     /// See [`super::NodeStatus::silent_for`]. Reads no clock, because the caller may run on a different one.
     pub(super) fn silent_for(&self) -> Option<Duration> {
-        let shown = self.0.lock();
-        shown.silent_for.max(shown.broken_link.map(|(_, time)| time))
+        let state = self.0.lock();
+        state.silent_for.max(state.broken_link.map(|(_, time)| time))
     }
 
     pub(super) fn broken_link(&self) -> Option<LeaderLink> {
@@ -73,7 +77,9 @@ impl MajorityMonitor {
 
     /// Records the state of the link with the leader, and logs a new fault.
     pub(super) fn set_broken_link(&self, broken: Option<(LeaderLink, Duration)>) {
-        if let Some((link, _)) = broken.filter(|(link, _)| self.broken_link() != Some(*link)) {
+        if let Some((link, _)) = broken
+            && self.broken_link() != Some(link)
+        {
             tracing::warn!(
                 link.leader,
                 link.outbound,

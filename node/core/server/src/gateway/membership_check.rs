@@ -54,6 +54,7 @@ pub(crate) async fn roll_call(
         body: Body::Tick {},
     };
     let index = *replica.propose(vec![entry.encode().into()]).await.ok()?.first()?;
+
     let responding = |status: &Status| -> BTreeSet<NodeId> {
         let synced = status.matched.iter().filter(|(_, at)| **at >= Some(index));
         synced.map(|(node, _)| *node).collect()
@@ -65,6 +66,7 @@ pub(crate) async fn roll_call(
     };
     // A timeout is not an error: the result is the members that have responded by then.
     let _ = tokio::time::timeout(ROLL_CALL, waiting).await;
+
     let status = replica.status();
     (status.role == raft::Role::Leader).then(|| responding(&status))
 }
@@ -80,6 +82,7 @@ pub(super) async fn check_as_leader(
         !matches!(verdict(responding), Err(ChangeRefusal::NoMajorityLeft { .. }))
     };
     let responding = roll_call(replica, enough).await.ok_or(NotProposed::NoLeader)?;
+
     // The sender finds the outcome in its own ledger when it tries again.
     if late_signature::outcome(&status::read(ledger), envelope).is_some() {
         return Err(NotProposed::Busy);
@@ -96,6 +99,7 @@ pub(super) async fn check_as_follower(
     if !is_change(&envelope.action) {
         return Ok(());
     }
+
     let Status { id, addrs, .. } = replica.status();
     let answers = addrs.into_keys().map(|node| async move {
         (node == id || peer_prober::probe(replica, node).await.is_ok()).then_some(node)
@@ -109,19 +113,25 @@ fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) ->
     if !ledger.is_new_and_authorized(envelope) {
         return Ok(());
     }
+
     let members = ledger.members();
     let is_member = |node| members.voters.contains(node) || members.joined.contains_key(node);
+
+    // Apply the change to a copy of the voters.
     let mut voters = members.voters.clone();
-    let changes_voters = match &envelope.action {
+    let may_lose_majority = match &envelope.action {
+        // A removed node never comes back, which the ledger enforces.
         Action::RegisterNode { node, .. } | Action::PromoteNode { node }
             if members.removed.contains(node) =>
         {
             false
         }
         Action::PromoteNode { node } if has_signed_admission(ledger, envelope, *node) => voters.insert(*node),
+        // Only a member can be promoted, or get a new key.
         Action::RegisterNode { node, peer: None, .. } | Action::PromoteNode { node } if !is_member(node) => {
             return Err(ChangeRefusal::UnknownNode { node: *node });
         }
+        // With an address, this adds a node or moves a member. It must not replace a member's key on the way.
         Action::RegisterNode {
             node,
             key,
@@ -135,10 +145,14 @@ fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) ->
         }
         Action::PromoteNode { node } => voters.insert(*node),
         // Removing a voter that doesn't respond can only help, and may be the only way out.
-        Action::RevokeNode { node } => voters.remove(node) && responding.contains(node) && !voters.is_empty(),
+        Action::RevokeNode { node } => {
+            let was_voter = voters.remove(node);
+            was_voter && responding.contains(node) && !voters.is_empty()
+        }
         _ => false,
     };
-    if changes_voters && !has_majority(&voters, responding) {
+
+    if may_lose_majority && !has_majority(&voters, responding) {
         return Err(ChangeRefusal::NoMajorityLeft {
             silent: voters.difference(responding).copied().collect(),
             voters: voters.into_iter().collect(),

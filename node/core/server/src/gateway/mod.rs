@@ -6,8 +6,31 @@
 //!          receipt ◄─ waiters ◄─────────── state machine here ◄───┘
 //! ```
 //!
-//! An envelope with an unknown outcome is offered again to the current leader until the request times out; the ledger's nonces
-//! make that safe. Any [`RequestError`] but `Unknown` guarantees that the request had no effect and never will.
+//! An envelope with an unknown outcome is offered again to the current leader until the request times out. Any [`RequestError`] but
+//! `Unknown` guarantees that the request had no effect and never will.
+//!
+//! # How a retry is recognised
+//!
+//! A request may thus reach the log several times, sent again by the gateway or by its client. Only the first copy takes effect.
+//!
+//! 1. **All attempts have the same id,** the envelope's signer and nonce ([`EnvelopeRef`]). The expiry time and the signature may differ.
+//!    - A client that signs its own envelopes repeats its nonce.
+//!    - For an unsigned request, the signer is the gateway key, which all nodes share. The nonce is a hash of the request's idempotency
+//!      key ([`protocol::input::nonce::from_idempotency_key`]), so the client may retry on any node.
+//!    - Without such a key the nonce is random. It then covers the gateway's own attempts ([`delivery`]), but a client's retry is a new
+//!      request.
+//! 2. **The ledger decides,** when it applies an envelope. It stores the action's digest and outcome under the id, until the envelope's
+//!    expiry time `not_after` ([`Ledger::remembered`]). A later envelope with that id isn't executed. If it has the same action, it
+//!    gets the stored outcome in a [`Receipt`] marked `duplicate`; otherwise it is refused as `NonceReused`. The table is replicated
+//!    state, so it survives restarts and changes of leader.
+//! 3. **The outcome reaches every attempt** that waits on this node, because [`Waiters`] are found by the same id.
+//!
+//! An expiry time is at most 15 minutes ahead, and a retry with a later one extends the record. Once the record is dropped, a copy of the
+//! old envelope is refused as expired, but a newly signed one counts as a new request. So does the retry of a request that was turned
+//! away without using up its nonce, for example by a rate limit.
+//!
+//! The gateway keeps no record of finished requests. It only reads the ledger's table, so that a retry is not turned away by a limit
+//! that the first attempt has passed ([`admission`]).
 
 mod admin_commands;
 mod admission;
@@ -87,12 +110,12 @@ use crate::runtime::unendorsed::Unendorsed;
 #[doc(hidden)]
 pub use crate::compat::backend_names::*;
 
-/// The deadlines of the requests in one envelope.
+/// The deadlines of the requests in one envelope. They differ only if the [`coalescer`] has merged several.
 #[derive(Clone, Copy, Debug)]
 struct Deadlines {
     /// The earliest deadline. Delivery fails then if it has certainly had no effect.
     first: Instant,
-    /// The latest deadline.
+    /// The latest deadline. Delivery goes on until then if an attempt may have had an effect.
     last: Instant,
 }
 
@@ -142,11 +165,14 @@ pub(crate) struct Inner {
     /// Tracks whether a majority responds to this node.
     pub(crate) majority: MajorityMonitor,
     pub(crate) supervisor: Supervisor,
+    /// The requests that wait on this node for an outcome.
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) rates: Arc<RateLimiter>,
     pub(crate) refusal_counts: RefusalCounts,
     pub(crate) coalescer: Coalescer,
+    /// The queue of the [`batcher`].
     pub(crate) offers: mpsc::Sender<Offer>,
+    /// The queue of the [`read_barrier`] task.
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
     /// Used only for its I/O counters.
@@ -190,9 +216,11 @@ impl Gateway {
 
     /// Updates the host status shown in the node's status, notices and metrics. `now` is the host's wall-clock time.
     pub fn report_host(&self, host: HostStatus, now: ledger::Timestamp) {
-        let (node, notices) = (self.inner.replica.status().id, &self.inner.notices);
+        let node = self.inner.replica.status().id;
+        let notices = &self.inner.notices;
         notices.set("disk space", host.disk_notice(node));
         notices.set("certificate", host.certificate_notice(node, now));
+
         *self.inner.host.lock() = host;
         self.report_shortage(host.low_on);
     }
@@ -225,11 +253,13 @@ impl Gateway {
     /// Fails if this node was removed or its disk hangs. It gets no more entries, so it would serve stale data and never
     /// learn a write's outcome.
     fn check_member(&self) -> Result<(), RequestError> {
-        match self.prober().is_removed() {
-            true => Err(RequestError::Removed),
-            false if self.inner.disk_watchdog.is_hung() => Err(RequestError::DiskHung),
-            false => Ok(()),
+        if self.prober().is_removed() {
+            return Err(RequestError::Removed);
         }
+        if self.inner.disk_watchdog.is_hung() {
+            return Err(RequestError::DiskHung);
+        }
+        Ok(())
     }
 
     /// The stalls that the status and the metrics report.
@@ -244,10 +274,10 @@ impl Gateway {
     /// Reserves a request slot and computes the request's deadlines.
     fn begin(&self) -> Result<(Slot, Deadlines), RequestError> {
         self.check_member()?;
-        let place = self.inner.waiters.place().ok_or(RequestError::Busy {
+        let slot = self.inner.waiters.place().ok_or(RequestError::Busy {
             retry_after: Duration::from_secs(1),
         })?;
-        Ok((place, Deadlines::one(Instant::now() + self.inner.patience)))
+        Ok((slot, Deadlines::one(Instant::now() + self.inner.patience)))
     }
 
     /// The underlying replica, for membership and shutdown.

@@ -22,6 +22,7 @@ use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
 use crate::backend::{Backend, RequestError};
 use crate::bill::{Caveats, Query};
+use crate::community;
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::read_view::ReadView;
 
@@ -49,6 +50,7 @@ pub(crate) struct PeerService {
     pub(super) checkpoints: Arc<Checkpoints>,
 }
 
+/// The batcher's answer to an offer.
 type Answer = oneshot::Receiver<Result<(), NotProposed>>;
 
 /// The leader's handling of an envelope from a peer.
@@ -56,6 +58,7 @@ enum Intake {
     Propose,
     /// An admin action that needs the leader's check. Older builds forward those like anything else.
     Check(Box<Envelope>),
+    /// Drop the envelope, because it would load archived epochs that it may not.
     LeaveOut,
     /// Respond with `Busy`, because a member may be unable to decode the envelope. The sender's view or this node's is outdated.
     Defer,
@@ -96,14 +99,18 @@ impl PeerService {
         if matches!(refusal, Some(Refusal::BadSignature {})) {
             return None;
         }
+
         // Drop envelopes that exceed the archive budget, or that load archived epochs for an unknown signer. The ledger judges the rest.
-        let stranger = refusal.is_some() && !ledger.knows_signer(&envelope);
-        let taken =
-            archive_budget::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
-        if !taken {
-            let why = match stranger {
-                true => "unknown signer requests an archived epoch",
-                false => "archived-epoch limit exceeded",
+        let is_stranger = refusal.is_some() && !ledger.knows_signer(&envelope);
+        let is_affordable = match archive_budget::needed(&ledger, &envelope.action) {
+            Ok(shares) => shares == 0 || !is_stranger,
+            Err(_) => false,
+        };
+        if !is_affordable {
+            let why = if is_stranger {
+                "unknown signer requests an archived epoch"
+            } else {
+                "archived-epoch limit exceeded"
             };
             tracing::warn!(signer = ?envelope.signer, "envelope dropped: {why}");
             return Some(Intake::LeaveOut);
@@ -116,25 +123,27 @@ impl PeerService {
         }
 
         let is_joint = ledger.access().is_joint();
-        Some(match membership_check::is_checked(&envelope.action, is_joint) {
-            true => Intake::Check(Box::new(envelope)),
-            false => Intake::Propose,
-        })
+        if membership_check::is_checked(&envelope.action, is_joint) {
+            return Some(Intake::Check(Box::new(envelope)));
+        }
+        Some(Intake::Propose)
     }
 
+    /// Proposes a batch that a follower has forwarded.
     async fn propose(&self, from: u64, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Response {
         // A node may offer only its own signatures. A signature of a different header can't be verified without that header,
         // so a node that forged a quorum of them in other nodes' names could raise an alarm on every node.
-        let own = |bytes: &Bytes| Attestation::from_bytes(bytes).is_ok_and(|signed| signed.node == from);
-        if !attestations.iter().all(own) {
+        let is_own = |bytes: &Bytes| Attestation::from_bytes(bytes).is_ok_and(|signed| signed.node == from);
+        if !attestations.iter().all(is_own) {
             return Response::Malformed;
         }
-        let mut taken = Vec::with_capacity(envelopes.len());
+
+        let mut ordinary = Vec::with_capacity(envelopes.len());
         let mut changes = Vec::new();
         let mut responses = Vec::new();
         for bytes in envelopes {
             match self.intake(&bytes).await {
-                Some(Intake::Propose) => taken.push(bytes),
+                Some(Intake::Propose) => ordinary.push(bytes),
                 Some(Intake::Check(envelope)) => changes.push(envelope),
                 // The rest of the batch is proposed without this envelope.
                 Some(Intake::LeaveOut) => {}
@@ -145,8 +154,9 @@ impl PeerService {
             // Verifying many signatures is slow, so let other tasks run in between.
             tokio::task::coop::consume_budget().await;
         }
-        if !taken.is_empty() || !attestations.is_empty() {
-            responses.push(respond(self.offer(taken, attestations).await));
+
+        if !ordinary.is_empty() || !attestations.is_empty() {
+            responses.push(respond(self.offer(ordinary, attestations).await));
         }
         for envelope in changes {
             responses.push(match self.change_members(&envelope).await {
@@ -155,6 +165,7 @@ impl PeerService {
                 outcome => respond(outcome),
             });
         }
+
         // One response covers the whole batch. If the results differ it is `Unknown`, and the sender retries everything.
         let merge = |one, other| if one == other { one } else { Response::Unknown };
         responses.into_iter().reduce(merge).unwrap_or(Response::Busy)
@@ -183,16 +194,21 @@ impl PeerService {
     pub(super) async fn change_members(&self, envelope: &Envelope) -> Result<(), NotProposed> {
         let replica = self.replica.get().ok_or(NotProposed::NoLeader)?;
         let mut turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
+
+        // The previous caller has given up, but its change may still commit. The check must see its effect, so wait for it.
         if let Some(abandoned) = turn.as_mut() {
             let _ = abandoned.await;
             *turn = None;
         }
+
         let checked = membership_check::check_as_leader(replica, self.view.ledger(), envelope).await;
         if let Err(NotProposed::Refused(refusal)) = &checked {
             tracing::warn!(%refusal, "refused a membership change");
         }
         checked?;
+
         let answer = self.enqueue(vec![envelope.to_bytes().into()], Vec::new())?;
+        // The answer is awaited inside the lock, so that it stays there if this call is cancelled.
         let outcome = turn.insert(answer).await;
         *turn = None;
         outcome.unwrap_or(Err(NotProposed::Unknown))
@@ -213,21 +229,83 @@ impl PeerService {
         }
     }
 
-    fn status(&self) -> Option<Bytes> {
+    /// This node's gateway; `None` while the node starts, or once it has stopped.
+    fn gateway(&self) -> Option<Gateway> {
         let inner = self.gateway.get()?.upgrade()?;
+        Some(Gateway { inner })
+    }
+
+    fn status(&self) -> Option<Bytes> {
+        let gateway = self.gateway()?;
         let status_json = self.status_json.get()?;
-        Some(status_json(&Gateway { inner }))
+        Some(status_json(&gateway))
     }
 
     async fn confirm_bill(&self, query: Query, caveats: Caveats) -> Response {
-        let Some(inner) = self.gateway.get().and_then(Weak::upgrade) else {
+        let Some(gateway) = self.gateway() else {
             return Response::Busy;
         };
-        let signature = Gateway { inner }.confirm_bill(query, caveats).await;
+        let signature = gateway.confirm_bill(query, caveats).await;
         signature.map_or(Response::Busy, Response::BillConfirmed)
+    }
+
+    async fn confirm_run(&self, query: community::Query) -> Response {
+        let Some(gateway) = self.gateway() else {
+            return Response::Busy;
+        };
+        let signature = gateway.confirm_run(query).await;
+        signature.map_or(Response::Busy, Response::BillConfirmed)
+    }
+
+    /// Handles one request of the peer `from`.
+    async fn handle(&self, from: u64, request: Request) -> Response {
+        // A probe is an empty proposal, so it must be recognised first.
+        if request == Request::PROBE {
+            return Response::Report(self.prober.report(from));
+        }
+
+        match request {
+            Request::Propose {
+                envelopes,
+                attestations,
+            } => self.propose(from, envelopes, attestations).await,
+            Request::ChangeMembers(bytes) => match self.intake(&bytes).await {
+                Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
+                _ => Response::Malformed,
+            },
+            Request::ReadPoint => self.read_point().await,
+            Request::Progress => {
+                let progress = self.gateway().and_then(|gateway| gateway.progress());
+                progress.map_or(Response::Busy, Response::Progress)
+            }
+
+            Request::ConfirmBill(query) => self.confirm_bill(query, Caveats::default()).await,
+            Request::ConfirmBillWith(query, caveats) => self.confirm_bill(query, caveats).await,
+            Request::ConfirmRun(query) => self.confirm_run(query).await,
+
+            Request::Checkpoint(index) => {
+                if let Some(replica) = self.replica.get() {
+                    self.checkpoints.propose(replica, index).await;
+                }
+                // The sender ignores the response, and waits for the checkpoint to appear in its log.
+                Response::Unknown
+            }
+            Request::CheckpointSignatures(index) => {
+                Response::CheckpointSignatures(self.checkpoints.signatures(index).to_bytes().into())
+            }
+            Request::RequiresCertificates => Response::RequiresCertificates(self.checkpoints.is_required()),
+
+            Request::Shortage(low) => {
+                self.shortages.set(from, low);
+                Response::Report(self.prober.report(from))
+            }
+            Request::SeenVersion => Response::SeenVersion(self.prober.seen_version()),
+            Request::Status => self.status().map_or(Response::Busy, Response::Status),
+        }
     }
 }
 
+/// The response to a peer's proposal.
 fn respond(outcome: Result<(), NotProposed>) -> Response {
     match outcome {
         Ok(()) => Response::Proposed,
@@ -244,49 +322,7 @@ impl Service for PeerService {
         self.callers.note(from);
         Box::pin(async move {
             let response = match peer_protocol::decode(&request) {
-                Some(request) if request == Request::PROBE => Response::Report(self.prober.report(from)),
-                Some(Request::ChangeMembers(bytes)) => match self.intake(&bytes).await {
-                    Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
-                    _ => Response::Malformed,
-                },
-                Some(Request::Propose {
-                    envelopes,
-                    attestations,
-                }) => self.propose(from, envelopes, attestations).await,
-                Some(Request::ConfirmBill(query)) => self.confirm_bill(query, Caveats::default()).await,
-                Some(Request::ConfirmBillWith(query, caveats)) => self.confirm_bill(query, caveats).await,
-                Some(Request::ConfirmRun(query)) => match self.gateway.get().and_then(Weak::upgrade) {
-                    Some(inner) => Gateway { inner }
-                        .confirm_run(query)
-                        .await
-                        .map_or(Response::Busy, Response::BillConfirmed),
-                    None => Response::Busy,
-                },
-                Some(Request::Shortage(low)) => {
-                    self.shortages.set(from, low);
-                    Response::Report(self.prober.report(from))
-                }
-                Some(Request::Progress) => {
-                    let inner = self.gateway.get().and_then(Weak::upgrade);
-                    let progress = inner.and_then(|inner| Gateway { inner }.progress());
-                    progress.map_or(Response::Busy, Response::Progress)
-                }
-                Some(Request::Checkpoint(index)) => {
-                    if let Some(replica) = self.replica.get() {
-                        self.checkpoints.propose(replica, index).await;
-                    }
-                    // The sender ignores the response, and waits for the checkpoint to appear in its log.
-                    Response::Unknown
-                }
-                Some(Request::CheckpointSignatures(index)) => {
-                    Response::CheckpointSignatures(self.checkpoints.signatures(index).to_bytes().into())
-                }
-                Some(Request::RequiresCertificates) => {
-                    Response::RequiresCertificates(self.checkpoints.is_required())
-                }
-                Some(Request::SeenVersion) => Response::SeenVersion(self.prober.seen_version()),
-                Some(Request::Status) => self.status().map_or(Response::Busy, Response::Status),
-                Some(Request::ReadPoint) => self.read_point().await,
+                Some(request) => self.handle(from, request).await,
                 None => {
                     tracing::warn!(from, bytes = request.len(), "malformed peer request");
                     Response::Malformed

@@ -35,9 +35,12 @@ async fn run(
     patience: Duration,
 ) {
     let mut status = replica.watch_status();
+    // The readers of the current round, each with the start of its first round.
     let mut waiting: Vec<(Instant, Reader)> = Vec::new();
     let mut new = Vec::new();
+
     loop {
+        // Collect the readers before asking, so that each gets an index that was fixed after it arrived.
         if waiting.is_empty() && readers.recv_many(&mut new, usize::MAX).await == 0 {
             return;
         }
@@ -46,17 +49,9 @@ async fn run(
         }
         let begun = Instant::now();
         waiting.extend(new.drain(..).map(|reader| (begun, reader)));
+
         let leader = status.borrow_and_update().leader;
-        let answer = match leader {
-            // After an outage, wait for the time jump, or nodes would report ready while their ledger's time is far behind.
-            Some(leader) if leader == replica.status().id => match prober.is_on_time() {
-                true => local(&replica, patience).await,
-                false => Err(Retry::WhenChanged),
-            },
-            Some(leader) => remote(&replica, leader, patience).await,
-            None => Err(Retry::WhenChanged),
-        };
-        let point = match answer {
+        let point = match ask_leader(&replica, &prober, leader, patience).await {
             Ok(index) => {
                 majority.answered(begun);
                 Ok(index)
@@ -64,29 +59,56 @@ async fn run(
             Err(Retry::Never(why)) => Err(why),
             Err(Retry::WhenChanged) => {
                 majority.silent(replica.status().committed);
+
                 // Retry when Raft's status changes, or after a short pause at the latest.
                 let changed = tokio::time::timeout(PAUSE.min(patience), status.changed()).await;
-                match changed {
-                    // The status channel is closed, so the replica has stopped. Retrying would spin.
-                    Ok(Err(_)) => Err(RequestError::Stopping),
-                    _ => {
-                        for (_, reader) in waiting.extract_if(.., |(since, _)| since.elapsed() >= patience) {
-                            let _ = reader.send(Err(RequestError::NoLeader));
-                        }
-                        continue;
-                    }
+                let has_stopped = matches!(changed, Ok(Err(_)));
+                if !has_stopped {
+                    fail_overdue(&mut waiting, patience);
+                    continue;
                 }
+
+                // The status channel is closed, so retrying would spin.
+                Err(RequestError::Stopping)
             }
         };
+
         for (_, reader) in waiting.drain(..) {
             let _ = reader.send(point.clone());
         }
     }
 }
 
+/// Gives a no-leader error to the readers that have waited for `patience`.
+fn fail_overdue(waiting: &mut Vec<(Instant, Reader)>, patience: Duration) {
+    for (_, reader) in waiting.extract_if(.., |(since, _)| since.elapsed() >= patience) {
+        let _ = reader.send(Err(RequestError::NoLeader));
+    }
+}
+
+/// What to do after a failed round.
 enum Retry {
     WhenChanged,
     Never(RequestError),
+}
+
+/// Asks the leader, which may be this node, once for a read point.
+async fn ask_leader(
+    replica: &Replica,
+    prober: &PeerProber,
+    leader: Option<NodeId>,
+    patience: Duration,
+) -> Result<u64, Retry> {
+    let leader = leader.ok_or(Retry::WhenChanged)?;
+    if leader != replica.status().id {
+        return remote(replica, leader, patience).await;
+    }
+
+    // After an outage, wait for the time jump, or nodes would report ready while their ledger's time is far behind.
+    if !prober.is_on_time() {
+        return Err(Retry::WhenChanged);
+    }
+    local(replica, patience).await
 }
 
 async fn local(replica: &Replica, left: Duration) -> Result<u64, Retry> {
@@ -100,14 +122,9 @@ async fn local(replica: &Replica, left: Duration) -> Result<u64, Retry> {
 async fn remote(replica: &Replica, leader: NodeId, left: Duration) -> Result<u64, Retry> {
     // Limit each attempt, so that there is time to try a new leader if this one has just died.
     let attempt = left.min(Duration::from_millis(500).max(3 * replica.timing().heartbeat));
-    match call_while_leader(
-        replica,
-        leader,
-        peer_protocol::encode(&Request::ReadPoint),
-        attempt,
-    )
-    .await
-    {
+    let request = peer_protocol::encode(&Request::ReadPoint);
+
+    match call_while_leader(replica, leader, request, attempt).await {
         Ok(bytes) => match peer_protocol::decode(&bytes) {
             Some(Response::ReadPoint(index)) => Ok(index),
             _ => Err(Retry::WhenChanged),
@@ -140,9 +157,11 @@ pub(super) enum CatchUp {
 }
 
 impl Gateway {
+    /// Waits until this node's ledger reflects every write that was acknowledged before the call.
     pub(super) async fn catch_up(&self, goal: CatchUp) -> Result<(), RequestError> {
         self.check_member()?;
         let index = self.read_point().await?;
+
         let applied = tokio::select! {
             biased;
             applied = self.inner.replica.wait_applied(index, self.inner.patience) => applied,
@@ -152,6 +171,7 @@ impl Gateway {
             raft::WaitError::Stopped => RequestError::Stopping,
             raft::WaitError::Deadline => RequestError::NoLeader,
         })?;
+
         self.inner.freshness.renew(self.inner.status_cell.get().now);
         Ok(())
     }
@@ -163,10 +183,10 @@ impl Gateway {
         loop {
             let read_point = self.read_point().await;
             self.check_entries(&mut awaited, read_point.as_ref().ok().copied());
+
             let pause = match read_point {
                 Ok(index) => {
-                    let first = |known: &mut Option<u64>| known.is_none() && known.replace(index).is_none();
-                    self.inner.ready_at.send_if_modified(first);
+                    self.note_first_read_point(index);
                     cadence::majority_check(self.replica().timing())
                 }
                 Err(RequestError::Stopping) => return,
@@ -175,6 +195,17 @@ impl Gateway {
             };
             tokio::time::sleep(pause).await;
         }
+    }
+
+    /// Records the index at which this node is ready, unless that is known already.
+    fn note_first_read_point(&self, index: u64) {
+        self.inner.ready_at.send_if_modified(|ready_at| {
+            let is_first = ready_at.is_none();
+            if is_first {
+                *ready_at = Some(index);
+            }
+            is_first
+        });
     }
 
     /// Waits until all entries that were committed when the node started are applied locally.
@@ -192,6 +223,7 @@ impl Gateway {
         }
     }
 
+    /// Joins the next round, and returns its index.
     pub(super) async fn read_point(&self) -> Result<u64, RequestError> {
         let (reader, point) = oneshot::channel();
         self.inner

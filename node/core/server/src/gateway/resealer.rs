@@ -19,28 +19,61 @@ const IDLE: Duration = Duration::from_secs(2);
 /// The number of epochs to process before checking for more urgent ones.
 const BATCH: usize = 64;
 /// Resealing pauses while this many seals lack certificates, because their epochs can't return to the archive.
-const MOST_UNCERTIFIED: u64 = 20_000;
+const MAX_UNCERTIFIED: u64 = 20_000;
 /// How long an unchanged epoch that is held or unreadable is skipped at most.
 const RETRY: Duration = Duration::from_secs(900);
 
 /// Epochs for which nothing can be done at these revisions.
 type Stuck = BTreeMap<Epoch, Revision>;
 
+/// Why an epoch needs a check, with the most urgent reason first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Urgency {
+    /// Its terms have changed, or it has only firm contracts.
+    Changed,
+    /// It is held, and the obstacle may be gone.
+    Held,
+    /// It is unchanged since a restart, which left no record of earlier checks.
+    Restored,
+}
+
+impl Urgency {
+    /// `None` for an epoch with unsealed statements, which is left to the scheduler unless it is held.
+    fn of(ledger: &Ledger, epoch: Epoch) -> Option<Urgency> {
+        if ledger.is_held(epoch) {
+            Some(Urgency::Held)
+        } else if ledger.has_unsealed(epoch) {
+            None
+        } else if ledger.is_as_restored(epoch) {
+            Some(Urgency::Restored)
+        } else {
+            Some(Urgency::Changed)
+        }
+    }
+}
+
 impl Gateway {
     /// Runs for the life of the node. `settings` apply while the log has no sealing policy.
     pub(crate) async fn reseal(self, settings: Sealing) {
-        let (mut stuck, mut retry_at) = (Stuck::new(), Instant::now() + RETRY);
+        let mut stuck = Stuck::new();
+        let mut retry_at = Instant::now() + RETRY;
         let mut stopping = self.inner.supervisor.stopping();
+
         while !*stopping.borrow() {
             self.update_held_notice();
             if Instant::now() >= retry_at {
-                (stuck, retry_at) = (Stuck::new(), Instant::now() + RETRY);
+                stuck.clear();
+                retry_at = Instant::now() + RETRY;
             }
-            let done = self.reseal_batch(settings, &mut stuck).await;
-            if let Err(error) = &done {
-                tracing::warn!(%error, "automatic resealing failed; will retry");
-            }
-            if !matches!(done, Ok(true)) {
+
+            let has_more = self
+                .reseal_batch(settings, &mut stuck)
+                .await
+                .unwrap_or_else(|error| {
+                    tracing::warn!(%error, "automatic resealing failed; will retry");
+                    false
+                });
+            if !has_more {
                 let _ = timeout(IDLE, stopping.changed()).await;
             }
         }
@@ -52,6 +85,7 @@ impl Gateway {
         if node.leader != Some(node.node) || !node.alarms.is_empty() || self.is_stopping() {
             return None;
         }
+
         let ledger = self.inner.view.read();
         let (auto, grace_epochs) = match ledger.access().policy() {
             Some(policy) => (policy.auto, policy.grace_epochs),
@@ -60,7 +94,7 @@ impl Gateway {
                 settings.grace_epochs,
             ),
         };
-        let may_seal = auto && !status::has_uncertified(&ledger, MOST_UNCERTIFIED);
+        let may_seal = auto && !status::has_uncertified(&ledger, MAX_UNCERTIFIED);
         may_seal.then(|| ledger.epoch_now().get().saturating_sub(grace_epochs))
     }
 
@@ -70,16 +104,23 @@ impl Gateway {
             return Ok(false);
         };
         let batch = raft::block_in_place(|| next_batch(&self.inner.view.read(), end, stuck));
+
         for &epoch in &batch {
+            // A batch takes a while, so check again that this node should seal, and that the epoch is due.
             if self.due_before(settings) <= Some(epoch.get()) {
                 return Ok(false);
             }
-            let (started, revision) = (Instant::now(), self.inner.view.read().revision(epoch));
+
+            // Read the revision before the check, so that a change during it makes the epoch be checked again.
+            let started = Instant::now();
+            let revision = self.inner.view.read().revision(epoch);
             let is_needed = self.needs_seal(epoch).await;
             // Sleep as long as the check took, so that checking a long history uses at most half a core.
             sleep(started.elapsed()).await;
+
             let is_done = match is_needed {
-                Some(is_needed) => !is_needed || self.seal_due(epoch).await?,
+                Some(true) => self.seal_due(epoch).await?,
+                Some(false) => true,
                 None => false,
             };
             if !is_done || self.inner.view.read().is_held(epoch) {
@@ -97,44 +138,40 @@ impl Gateway {
             .inspect_err(|error| tracing::warn!(%epoch, %error, "can't check an archived epoch"))
             .ok()?;
         let outstanding = archive.outstanding(epoch, run, revision)?;
-        Some(
-            !outstanding.due.is_empty()
-                || outstanding.held.is_empty() == self.inner.view.read().is_held(epoch),
-        )
+        if !outstanding.due.is_empty() {
+            return Some(true);
+        }
+
+        let would_be_held = !outstanding.held.is_empty();
+        Some(would_be_held != self.inner.view.read().is_held(epoch))
     }
 
     /// Proposes to seal a due epoch, and returns whether the ledger accepted that.
     async fn seal_due(&self, epoch: Epoch) -> Result<bool, RequestError> {
         let action = Action::SealEpoch { epoch, under: None };
         let has_policy = self.inner.view.read().access().policy().is_some();
-        let receipt = match has_policy {
-            true => self.act_as_node(action).await?,
-            false => self.act(action, self.nonce()).await?,
+        let receipt = if has_policy {
+            self.act_as_node(action).await?
+        } else {
+            self.act(action, self.nonce()).await?
         };
         Ok(receipt.outcome.refusal().is_none())
     }
 }
 
-/// The next epochs before `end` to check. Known changes go before held epochs, and those before the history of which a restart left no
-/// record. Among equals the oldest is first, so that it gets a lifetime cap's energy.
+/// The most urgent epochs before `end` to check. Among equals the oldest is first, so that it gets a lifetime cap's energy.
 fn next_batch(ledger: &Ledger, end: u64, stuck: &Stuck) -> Vec<Epoch> {
-    let is_new = |epoch: &Epoch| {
+    let is_not_stuck = |epoch: &Epoch| {
         stuck
             .get(epoch)
             .is_none_or(|known| *known != ledger.revision(*epoch))
     };
-    let rank = |epoch: Epoch| match ledger.is_held(epoch) {
-        true => Some((1, epoch)),
-        // Epochs with unsealed statements are left to the scheduler.
-        false if ledger.has_unsealed(epoch) => None,
-        false if ledger.is_as_restored(epoch) => Some((2, epoch)),
-        false => Some((0, epoch)),
-    };
-    let unchecked = ledger.unchecked_epochs(0..end).into_iter().filter(is_new);
-    let firm = ledger.firm_epochs(0..end, None).filter(is_new).take(BATCH);
-    let mut ranked: Vec<(u8, Epoch)> = unchecked
-        .filter_map(rank)
-        .chain(firm.map(|epoch| (0, epoch)))
+    let unchecked = ledger.unchecked_epochs(0..end).into_iter().filter(is_not_stuck);
+    let firm = ledger.firm_epochs(0..end, None).filter(is_not_stuck).take(BATCH);
+
+    let mut ranked: Vec<(Urgency, Epoch)> = unchecked
+        .filter_map(|epoch| Some((Urgency::of(ledger, epoch)?, epoch)))
+        .chain(firm.map(|epoch| (Urgency::Changed, epoch)))
         .collect();
     ranked.sort();
     ranked.into_iter().take(BATCH).map(|(_, epoch)| epoch).collect()

@@ -12,7 +12,7 @@ use super::{Deadlines, Gateway};
 use crate::runtime::status;
 
 /// The number of uncertified seals at which sealing the next epoch waits.
-const MOST_UNCERTIFIED: u64 = 50_000;
+const MAX_UNCERTIFIED: u64 = 50_000;
 /// The longest wait. A cluster that can't certify, for lack of signers, must still be able to seal.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -22,16 +22,18 @@ impl Gateway {
         if !matches!(action, Action::SealEpoch { .. }) {
             return;
         }
+
         let now = Instant::now();
         let deadline = now + PATIENCE.min(until.first.saturating_duration_since(now) / 2);
         loop {
             let applied = {
                 let ledger = self.read_ledger().await;
-                if !status::has_uncertified(&ledger, MOST_UNCERTIFIED) {
+                if !status::has_uncertified(&ledger, MAX_UNCERTIFIED) {
                     return;
                 }
                 ledger.applied().unwrap_or(0)
             };
+
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() || self.inner.replica.wait_applied(applied + 1, left).await.is_err() {
                 return;

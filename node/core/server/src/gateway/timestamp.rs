@@ -85,9 +85,10 @@ impl TimePolicy {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stamper {
     policy: TimePolicy,
+    /// The timestamp for new entries.
     reached: Timestamp,
     /// The monotonic moment up to which elapsed time was counted.
-    looked: Instant,
+    counted_until: Instant,
 }
 
 impl Stamper {
@@ -96,18 +97,19 @@ impl Stamper {
         let mut stamper = Stamper {
             policy,
             reached: now,
-            looked: moment,
+            counted_until: moment,
         };
-        stamper.look(policy, now, moment);
+        stamper.update(policy, now, moment);
         stamper
     }
 
     /// Updates the policy and the timestamp at `moment`, when the ledger's time is `now`.
-    pub(super) fn look(&mut self, policy: TimePolicy, now: Timestamp, moment: Instant) {
+    pub(super) fn update(&mut self, policy: TimePolicy, now: Timestamp, moment: Instant) {
         // Count whole milliseconds and carry the remainder over, because calls may be less than a millisecond apart.
-        let passed = millis(moment.saturating_duration_since(self.looked));
-        self.looked += Duration::from_millis(passed);
+        let passed = millis(moment.saturating_duration_since(self.counted_until));
+        self.counted_until += Duration::from_millis(passed);
         self.policy = policy;
+
         // The ledger's time may overtake the last timestamp while a new leader applies its predecessor's entries.
         let base = self.reached.max(now);
         let wanted = match policy {
@@ -195,7 +197,7 @@ mod tests {
         let mut stamper = Stamper::new(TimePolicy::Follow(at(10_400)), at(10_000), start);
         assert_eq!(stamper.stamp(), at(10_400));
         let mut stamp = |policy, later, now| {
-            stamper.look(policy, at(now), start + Duration::from_millis(later));
+            stamper.update(policy, at(now), start + Duration::from_millis(later));
             stamper.stamp().get()
         };
         assert_eq!(
@@ -215,7 +217,7 @@ mod tests {
         let (start, policy) = (Instant::now(), TimePolicy::Creep(at(DAY)));
         let mut stamper = Stamper::new(policy, at(0), start);
         for micros in (0..=10_000).step_by(300) {
-            stamper.look(policy, at(0), start + Duration::from_micros(micros));
+            stamper.update(policy, at(0), start + Duration::from_micros(micros));
         }
         assert_eq!(stamper.stamp(), at(18));
     }

@@ -27,6 +27,7 @@ impl Gateway {
         while self.replica().status().committed < Some(read_index) {
             sleep(POLL).await;
         }
+
         let index = self.visible_index().await.unwrap_or(read_index).min(read_index);
         // Raft reports whole batches only, and the batch may hold a large seal after `index`.
         while self.inner.status_cell.get().applied < index {
@@ -56,10 +57,12 @@ impl Gateway {
         older_build_seen.is_some_and(|seen| seen.elapsed() < OLDER_BUILD_PAUSE)
     }
 
+    /// The highest index that any member has applied, if that can be found out.
     async fn visible_index(&self) -> Option<u64> {
         if self.has_met_older_build() {
             return None;
         }
+
         // If the term and the membership are stable, all unapplied entries come from the current leader, and only these members have them.
         let status = self.replica().status();
         let is_stable = status.addrs.contains_key(&status.leader?)
@@ -68,6 +71,7 @@ impl Gateway {
         if !is_stable {
             return None;
         }
+
         let others = status.addrs.keys().filter(|node| **node != status.id);
         let asked = others.map(|node| async { self.ask_progress(*node).await.ok_or(()) });
         let mut members = try_join_all(asked).await.ok()?;
@@ -90,9 +94,14 @@ impl Gateway {
 
 /// The highest index that any member has applied; `None` unless all are in this term and membership.
 fn highest_applied(term: u64, membership_at: Option<u64>, members: &[Progress]) -> Option<u64> {
-    members.iter().try_fold(0, |highest, member| {
-        (member.term == term && member.membership_at == membership_at).then_some(member.applied.max(highest))
-    })
+    let mut highest = 0;
+    for member in members {
+        if member.term != term || member.membership_at != membership_at {
+            return None;
+        }
+        highest = highest.max(member.applied);
+    }
+    Some(highest)
 }
 
 #[cfg(test)]

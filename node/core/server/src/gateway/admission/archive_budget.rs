@@ -12,7 +12,7 @@ use crate::gateway::{Deadlines, Gateway, RequestError};
 /// The number of shares in a node's budget for loading archived epochs.
 pub(crate) const ARCHIVE_SHARES: u32 = 64;
 /// The bytes of archive files per share. All shares together hold about 250 000 seals or eight million statements.
-const BYTES: u64 = 1 << 20;
+const BYTES_PER_SHARE: u64 = 1 << 20;
 
 /// The number of shares that an action needs.
 ///
@@ -32,15 +32,17 @@ pub(in crate::gateway) fn needed(ledger: &Ledger, action: &Action) -> Result<u32
 /// # Errors
 /// Returns the number of epochs that would fit, if not all do.
 fn share(epochs: impl Iterator<Item = u64>) -> Result<u32, usize> {
-    let (mut taken, mut fit, mut all) = (0u64, 0, true);
-    for bytes in epochs {
-        taken = taken.saturating_add(bytes.div_ceil(BYTES).max(1));
-        all = all && (taken <= u64::from(ARCHIVE_SHARES) || fit == 0);
-        fit += usize::from(all);
+    let budget = u64::from(ARCHIVE_SHARES);
+    let mut taken = 0u64;
+    for (earlier_epochs, bytes) in epochs.enumerate() {
+        taken = taken.saturating_add(bytes.div_ceil(BYTES_PER_SHARE).max(1));
+        if taken > budget && earlier_epochs > 0 {
+            return Err(earlier_epochs);
+        }
     }
-    let taken = taken.min(u64::from(ARCHIVE_SHARES));
-    all.then(|| u32::try_from(taken).unwrap_or(ARCHIVE_SHARES))
-        .ok_or(fit)
+
+    // A single epoch that is larger than the budget takes all of it.
+    Ok(u32::try_from(taken.min(budget)).unwrap_or(ARCHIVE_SHARES))
 }
 
 impl Gateway {
@@ -56,6 +58,8 @@ impl Gateway {
         let busy = RequestError::ArchiveBusy {
             retry_after: Duration::from_secs(1),
         };
+
+        // The block releases the ledger's lock before the request waits.
         let share = {
             let ledger = self.read_ledger().await;
             let share = needed(&ledger, action)?;
@@ -68,6 +72,7 @@ impl Gateway {
         if share == 0 {
             return Ok(None);
         }
+
         let room = tokio::time::timeout_at(until.first, self.inner.archived.acquire_many(share)).await;
         room.ok().and_then(Result::ok).map(Some).ok_or(busy)
     }

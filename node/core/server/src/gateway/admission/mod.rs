@@ -13,28 +13,40 @@ use super::Gateway;
 use crate::backend::{Backend as _, Receipt, RequestError};
 use crate::limits::rate::{Exceeded, InFlight, Rate};
 
+/// What to do with a client's envelope.
 enum Verdict<'a> {
+    /// Send it to the log. If its key has a rate limit, the envelope counts against that while it is in flight.
     Propose(Option<InFlight<'a>>),
     /// The signature, the time or the signer is wrong.
     Invalid(Receipt),
-    /// The log isn't needed to answer this envelope of a known key.
+    /// The log isn't needed to answer this envelope of a known key: it is a retry, or the key lacks the permission or the budget.
     Answer(Receipt),
+    /// Its key has exceeded its rate.
     Wait(Exceeded),
+}
+
+impl Verdict<'_> {
+    /// Whether a newer state of the ledger might let the envelope through.
+    fn may_be_outdated(&self) -> bool {
+        match self {
+            Verdict::Propose(_) => false,
+            Verdict::Invalid(receipt) => receipt.outcome.refusal() != Some(&Refusal::BadSignature {}),
+            Verdict::Answer(_) | Verdict::Wait(_) => true,
+        }
+    }
 }
 
 impl Gateway {
     /// Answers a client's envelope, through the log if necessary.
     pub(super) async fn admit_and_deliver(&self, envelope: &Envelope) -> Result<Receipt, RequestError> {
         let mut verdict = self.judge(&*self.read_ledger().await, envelope);
-        match &verdict {
-            Verdict::Propose(_) => {}
-            Verdict::Invalid(receipt) if receipt.outcome.refusal() == Some(&Refusal::BadSignature {}) => {}
-            _ => {
-                self.barrier().await?;
-                verdict = self.judge(&*self.read_ledger().await, envelope);
-            }
+        if verdict.may_be_outdated() {
+            self.barrier().await?;
+            verdict = self.judge(&*self.read_ledger().await, envelope);
         }
-        let (mut receipt, is_logged) = match verdict {
+
+        let is_logged = matches!(verdict, Verdict::Propose(_));
+        let mut receipt = match verdict {
             Verdict::Invalid(receipt) => return Ok(receipt),
             Verdict::Wait(Exceeded { why, retry_after }) => {
                 self.count_refusal(envelope.signer, "rate_limited");
@@ -42,22 +54,23 @@ impl Gateway {
             }
             Verdict::Answer(receipt) => {
                 self.check_alarms()?;
-                (receipt, false)
+                receipt
             }
             Verdict::Propose(_in_flight) => {
-                let (_place, until) = self.begin()?;
-                (self.deliver(envelope, until).await?, true)
+                let (_slot, until) = self.begin()?;
+                self.deliver(envelope, until).await?
             }
         };
+
+        // Tell the client if it only has to wait for room in its budget.
         if let Some(&Refusal::OverBudget { used, needed, budget }) = receipt.outcome.refusal()
             && self.fits_after_sealing(&envelope.signer, needed, budget).await
         {
             receipt.outcome = Refusal::AwaitingSeals { used, needed, budget }.into();
         }
-        if let Some(refusal) = receipt
-            .outcome
-            .refusal()
-            .filter(|refusal| !is_logged || refusal.is_limit())
+
+        if let Some(refusal) = receipt.outcome.refusal()
+            && (!is_logged || refusal.is_limit())
         {
             self.count_refusal(envelope.signer, refusal.code());
         }
@@ -66,10 +79,12 @@ impl Gateway {
 
     /// Whether sealing by the cluster file's settings, which the ledger doesn't know, will make room in a key's budget.
     async fn fits_after_sealing(&self, key: &PublicKey, needed: u64, budget: u64) -> bool {
-        let (ledger, sealing) = (self.read_ledger().await, self.inner.sealing);
+        let ledger = self.read_ledger().await;
+        let sealing = self.inner.sealing;
         if !sealing.auto || self.inner.gateway_key.is_none() || ledger.access().policy().is_some() {
             return false;
         }
+
         let due_before = ledger.epoch_now().get().saturating_sub(sealing.grace_epochs);
         let remaining: u64 = ledger
             .unsealed_shares(key)
@@ -78,45 +93,62 @@ impl Gateway {
         ledger.usage(key).stored + remaining + needed <= budget
     }
 
+    /// Judges an envelope by this state of the ledger.
     fn judge(&self, ledger: &Ledger, envelope: &Envelope) -> Verdict<'_> {
-        let receipt = |outcome: Outcome, duplicate| Receipt {
-            index: ledger.applied().unwrap_or(0),
-            position: 0,
-            outcome,
-            duplicate,
-            now: ledger.now(),
-        };
         if let Err(refusal) = ledger.check_envelope(envelope) {
-            return Verdict::Invalid(receipt(refusal.into(), false));
+            return Verdict::Invalid(unlogged_receipt(ledger, refusal.into()));
         }
+
+        // A key that may do everything has no limits to check. Its retries go into the log too, and the ledger recognises them there.
         let Some(rate) = Rate::of(ledger, envelope) else {
             return Verdict::Propose(None);
         };
-        let (key, action) = (&envelope.signer, &envelope.action);
-        let admit = || {
-            let in_flight = self
-                .inner
+        let key = &envelope.signer;
+        let charge_rate = || {
+            self.inner
                 .rates
-                .admit(*key, rate, envelope.to_bytes().len(), ledger.now())?;
-            Ok(Verdict::Propose(Some(in_flight)))
+                .admit(*key, rate, envelope.to_bytes().len(), ledger.now())
         };
-        let permitted = ledger.check_permission(key, action);
-        if let Some((outcome, renews)) = ledger.outcome_of_retry(envelope) {
+        let permitted = ledger.check_permission(key, &envelope.action);
+
+        // Look for a retry before refusing anything: it gets the first outcome, even if the key has lost its role or budget since.
+        if let Some((outcome, expires_later)) = ledger.outcome_of_retry(envelope) {
             // Only the log can extend a nonce's lifetime. The first outcome stands either way.
-            let may_renew = renews && permitted.is_ok() && self.why_values_are_refused().is_none();
-            let renewal = may_renew.then(admit).and_then(Result::ok);
+            let may_renew = expires_later && permitted.is_ok() && self.why_values_are_refused().is_none();
+            if may_renew && let Ok(in_flight) = charge_rate() {
+                return Verdict::Propose(Some(in_flight));
+            }
+
+            // Another action under a known nonce is a mistake, and no duplicate.
             let duplicate = outcome.refusal() != Some(&Refusal::NonceReused {});
-            return renewal.unwrap_or_else(|| Verdict::Answer(receipt(outcome, duplicate)));
+            return Verdict::Answer(Receipt {
+                duplicate,
+                ..unlogged_receipt(ledger, outcome)
+            });
         }
-        match permitted.and_then(|()| ledger.check_budget(key, action)) {
-            Ok(()) => admit().unwrap_or_else(Verdict::Wait),
+
+        match permitted.and_then(|()| ledger.check_budget(key, &envelope.action)) {
+            Ok(()) => {}
             // The required wait has passed in real time. Admit the envelope, because only a new entry advances an idle ledger's time.
             Err(Refusal::TooManyOutcomes { seconds })
-                if self.inner.rates.lag(key, ledger.now()).as_secs() >= seconds =>
-            {
-                admit().unwrap_or_else(Verdict::Wait)
-            }
-            Err(refusal) => Verdict::Answer(receipt(refusal.into(), false)),
+                if self.inner.rates.lag(key, ledger.now()).as_secs() >= seconds => {}
+            Err(refusal) => return Verdict::Answer(unlogged_receipt(ledger, refusal.into())),
         }
+
+        match charge_rate() {
+            Ok(in_flight) => Verdict::Propose(Some(in_flight)),
+            Err(exceeded) => Verdict::Wait(exceeded),
+        }
+    }
+}
+
+/// The receipt of an envelope that stays out of the log. It names the newest applied entry instead of one of its own.
+fn unlogged_receipt(ledger: &Ledger, outcome: Outcome) -> Receipt {
+    Receipt {
+        index: ledger.applied().unwrap_or(0),
+        position: 0,
+        outcome,
+        duplicate: false,
+        now: ledger.now(),
     }
 }

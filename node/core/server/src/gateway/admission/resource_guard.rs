@@ -45,19 +45,21 @@ impl Shortages {
 impl Gateway {
     /// Records what this node is low on, and tells the other members.
     pub(in crate::gateway) fn report_shortage(&self, low: Option<Resource>) {
-        let (node, notices) = (self.replica().status().id, &self.inner.notices);
+        let node = self.replica().status().id;
         let was_low = self.inner.peers.shortages.set(node, low);
+
+        let notices = &self.inner.notices;
         notices.set("shortage", low.map(|resource| resource.shortage_of(node)));
         notices.set("refusing values", self.why_values_are_refused());
-        if was_low || low.is_some() {
-            for peer in self.prober().members_with_limits() {
-                let (replica, report) = (
-                    self.replica().clone(),
-                    peer_protocol::encode(&Request::Shortage(low)),
-                );
-                // A lost report is followed by the next one, or the last one expires.
-                tokio::spawn(async move { replica.call(peer, report, VALID).await });
-            }
+
+        if !was_low && low.is_none() {
+            return;
+        }
+        for peer in self.prober().members_with_limits() {
+            let replica = self.replica().clone();
+            let report = peer_protocol::encode(&Request::Shortage(low));
+            // A lost report is followed by the next one, or the last one expires.
+            tokio::spawn(async move { replica.call(peer, report, VALID).await });
         }
     }
 
@@ -67,6 +69,8 @@ impl Gateway {
         if low.is_empty() {
             return None;
         }
+
+        // A shortage matters only in a configuration whose healthy voters are no majority.
         let is_healthy = |node: &&NodeId| !low.contains_key(node) && !self.prober().is_unreachable(**node);
         let lacks_majority =
             |voters: &BTreeSet<NodeId>| 2 * voters.iter().filter(is_healthy).count() <= voters.len();
@@ -78,6 +82,7 @@ impl Gateway {
             .filter(lacks_majority)
             .flatten()
             .collect();
+
         let reasons: Vec<String> = needed
             .iter()
             .filter_map(|node| Some(low.get(node)?.shortage_of(*node)))
@@ -92,12 +97,14 @@ impl Gateway {
 
     /// Refuses an envelope that adds data during a shortage, unless it is the retry of one that was applied.
     pub(in crate::gateway) async fn check_resources(&self, envelope: &Envelope) -> Result<(), RequestError> {
-        let Some(why) = self
-            .why_values_are_refused()
-            .filter(|_| envelope.action.adds_data())
-        else {
+        let Some(why) = self.why_values_are_refused() else {
             return Ok(());
         };
+        if !envelope.action.adds_data() {
+            return Ok(());
+        }
+
+        // Catch up first, because this node may not have applied the first attempt yet.
         self.barrier().await?;
         match self.read_ledger().await.remembered(&envelope.id()) {
             Some(_) => Ok(()),

@@ -2,6 +2,8 @@
 //!
 //! On a slow link a large batch can take longer than a client waits. If each retry were replicated too, it would delay the next batch,
 //! which would be retried in turn.
+//!
+//! This only saves bandwidth. It is the ledger that keeps a retry from taking effect twice (see [`crate::gateway`]).
 
 use bytes::Bytes;
 use futures::future::{FutureExt as _, Shared};
@@ -14,9 +16,15 @@ const LARGE_BYTES: usize = 32 << 10;
 
 type Outcome = Shared<oneshot::Receiver<Result<(), NotProposed>>>;
 
-/// The envelopes of the large offers under way.
+/// The large offers under way.
 #[derive(Default)]
-pub(super) struct Duplicates(Vec<(Vec<Bytes>, Outcome)>);
+pub(super) struct Duplicates(Vec<Original>);
+
+/// An offer that was sent and has no answer yet.
+struct Original {
+    envelopes: Vec<Bytes>,
+    outcome: Outcome,
+}
 
 impl Duplicates {
     /// Returns the offer to send, or `None` if it will get the answer of an earlier one.
@@ -25,24 +33,38 @@ impl Duplicates {
             return Some(offer);
         }
         self.forget_answered();
-        let covers = |earlier: &[Bytes]| offer.envelopes.iter().all(|envelope| earlier.contains(envelope));
-        if let Some((_, outcome)) = self.0.iter().find(|(earlier, _)| covers(earlier)) {
-            relay(outcome.clone(), offer.answer);
+
+        // An offer is a retry if an earlier one has all of its envelopes, byte for byte.
+        let covers = |earlier: &&Original| {
+            offer
+                .envelopes
+                .iter()
+                .all(|envelope| earlier.envelopes.contains(envelope))
+        };
+        if let Some(original) = self.0.iter().find(covers) {
+            relay(original.outcome.clone(), offer.answer);
             return None;
         }
-        let (answer, outcome) = oneshot::channel();
+
+        // Send the answer through a shared channel, so that later retries can get it too.
+        let (shared_answer, outcome) = oneshot::channel();
         let outcome = outcome.shared();
-        relay(outcome.clone(), std::mem::replace(&mut offer.answer, answer));
-        self.0.push((offer.envelopes.clone(), outcome));
+        let own_answer = std::mem::replace(&mut offer.answer, shared_answer);
+        relay(outcome.clone(), own_answer);
+        self.0.push(Original {
+            envelopes: offer.envelopes.clone(),
+            outcome,
+        });
         Some(offer)
     }
 
     pub(super) fn forget_answered(&mut self) {
         self.0
-            .retain(|(_, outcome)| outcome.clone().now_or_never().is_none());
+            .retain(|original| original.outcome.clone().now_or_never().is_none());
     }
 }
 
+/// Passes an outcome on to one offer, once it is known.
 fn relay(outcome: Outcome, answer: oneshot::Sender<Result<(), NotProposed>>) {
     tokio::spawn(async move {
         // The client may have given up.

@@ -23,6 +23,8 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
             .fold(VERSION, u8::max),
         BodyKind::Attestations => VERSION,
     };
+
+    // The header has the version, the time, the kind and the number of parts.
     let length = parts.iter().map(Bytes::len).sum::<usize>();
     let mut bytes = BytesMut::with_capacity(1 + 8 + 1 + 4 + length);
     bytes.put_u8(version);
@@ -30,6 +32,7 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
     bytes.put_u8(kind as u8);
     // The size limit of a batch keeps the count far below `u32::MAX`.
     bytes.put_u32(u32::try_from(parts.len()).unwrap_or(u32::MAX));
+
     for part in parts {
         bytes.put_slice(part);
     }

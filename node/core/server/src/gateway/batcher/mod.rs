@@ -4,6 +4,8 @@
 //! request to the leader. There is no timer: an idle batcher sends a single envelope at once. Only signatures are held back
 //! ([`Signatures`]).
 //!
+//! Clients' offers are proposed only after the genesis is applied, and only while the ledger's time is near the clocks.
+//!
 //! The batcher never retries; the caller decides that ([`super::delivery`]).
 
 mod duplicates;
@@ -18,7 +20,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
 use ledger::state::archive::EvictionPolicy;
-use ledger::{Body, Entry, Epoch, Genesis, Ledger};
+use ledger::{Body, Entry, Epoch, Genesis, Ledger, NodeId, Timestamp};
 use parking_lot::RwLock;
 use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
 use tokio::sync::{mpsc, watch};
@@ -35,15 +37,15 @@ use super::timestamp::{Stamper, TimePolicy};
 use crate::runtime::status;
 
 /// The maximum number of batches in flight, so that disk and network work overlap.
-const IN_FLIGHT: usize = 3;
+const MAX_IN_FLIGHT: usize = 3;
 /// The maximum size of a batch in bytes, unless a single offer is larger.
-const BATCH_BYTES: usize = 1 << 20;
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// An idle leader advances the ledger's time at least this often, so that a client can derive a valid `not_after` from `now`.
 const TICK: Duration = Duration::from_secs(20);
 /// An idle leader checks the clocks at least this often ([`super::timestamp`]).
-const LOOK: Duration = Duration::from_secs(1);
+const CLOCK_CHECK: Duration = Duration::from_secs(1);
 /// The delay before a leader retries proposing the genesis or a time jump.
-const AGAIN: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The state of the task that batches offers into log entries.
 pub(crate) struct Batcher {
@@ -83,23 +85,29 @@ impl Batcher {
     pub(crate) async fn run(mut self) {
         let id = self.replica.status().id;
         let mut status = self.replica.watch_status();
+
         let mut flights: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut queue: VecDeque<Offer> = VecDeque::new();
         // Signatures are tracked separately: the leader may buffer them, which must not delay clients' batches.
         let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut signatures = Signatures::default();
-        // At most one entry for a market's gate is in flight, and it doesn't count towards `IN_FLIGHT`.
+        // At most one entry for a market's gate is in flight, and it doesn't count towards `MAX_IN_FLIGHT`.
         let mut clearing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut gate_timer = GateTimer::default();
         let mut duplicates = Duplicates::default();
+
+        // There is a stamper exactly while this node acts as the leader.
         let mut leading: Option<Stamper> = None;
-        // When [`Batcher::begin`] was last tried.
-        let mut began = Instant::now();
-        let mut look = tokio::time::interval(LOOK);
-        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // When `propose_first_entry` was last tried.
+        let mut tried_at = Instant::now();
+        let mut clock_check = tokio::time::interval(CLOCK_CHECK);
+        clock_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
             duplicates.forget_answered();
-            let mut ticked = false;
+
+            // Wait for one event. Most timers only wake the loop, and the steps below find out what is due.
+            let mut is_clock_check = false;
             let gate_at = gate_timer.wake_at.take();
             tokio::select! {
                 biased;
@@ -111,28 +119,29 @@ impl Batcher {
                 changed = status.changed() => {
                     if changed.is_err() { return; }
                 }
-                offer = self.offers.recv(), if flights.len() < IN_FLIGHT => {
+                offer = self.offers.recv(), if flights.len() < MAX_IN_FLIGHT => {
                     let Some(offer) = offer else { return };
                     self.gather(offer, &mut queue, &mut signatures, &mut duplicates);
                 }
                 () = tokio::time::sleep_until(signatures.wait_until()), if leading.is_some() && !signatures.is_empty() => {}
-                () = tokio::time::sleep_until(gate_at.unwrap_or(began)), if gate_at.is_some() => {}
-                _ = look.tick() => ticked = true,
-                () = tokio::time::sleep_until(began + AGAIN), if flights.is_empty() && leading.is_some_and(|stamper| !self.serves(&stamper)) => {}
+                () = tokio::time::sleep_until(gate_at.unwrap_or(tried_at)), if gate_at.is_some() => {}
+                _ = clock_check.tick() => is_clock_check = true,
+                () = tokio::time::sleep_until(tried_at + RETRY_DELAY),
+                    if flights.is_empty() && leading.is_some_and(|stamper| !self.serves(&stamper)) => {}
             }
+
             let (role, leader) = {
                 let status = status.borrow_and_update();
                 (status.role, status.leader)
             };
-            let leads = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
+            let may_lead = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
+            let other_leader = leader.filter(|leader| *leader != id);
+
+            // Update the timestamp first, because all entries below carry it.
             if let Some(stamper) = &mut leading {
-                let (now, gate) = {
-                    let ledger = status::read(&self.ledger);
-                    (ledger.now(), ledger.next_gate())
-                };
-                stamper.look(self.prober.policy(now), now, Instant::now());
-                if let Some(gate) = gate
-                    && leads
+                let next_gate = self.update_stamper(stamper);
+                if let Some(gate) = next_gate
+                    && may_lead
                     && clearing.is_empty()
                     && stamper.policy().serves()
                     && gate_timer.is_due(gate, stamper.stamp(), Instant::now())
@@ -140,50 +149,96 @@ impl Batcher {
                     clearing.push(self.tick_at(stamper.stamp()));
                 }
             }
+
             match &leading {
-                Some(_) if !leads => leading = None,
-                None if leads => {
+                // This node has lost the leadership, or raised an alarm.
+                Some(_) if !may_lead => leading = None,
+                // It has become the leader.
+                None if may_lead => {
                     let now = status::read(&self.ledger).now();
                     let stamper = Stamper::new(self.prober.policy(now), now, Instant::now());
-                    flights.extend(self.begin(&stamper));
+                    flights.extend(self.propose_first_entry(&stamper));
                     leading = Some(stamper);
-                    began = Instant::now();
+                    tried_at = Instant::now();
                 }
-                Some(stamper) if flights.is_empty() && !self.serves(stamper) && began.elapsed() >= AGAIN => {
-                    flights.extend(self.begin(stamper));
-                    began = Instant::now();
+                // It leads, but the genesis or a time jump is still missing.
+                Some(stamper)
+                    if flights.is_empty() && !self.serves(stamper) && tried_at.elapsed() >= RETRY_DELAY =>
+                {
+                    flights.extend(self.propose_first_entry(stamper));
+                    tried_at = Instant::now();
                 }
-                Some(stamper) if ticked && flights.is_empty() => flights.extend(self.tick(stamper)),
+                // It leads, and is idle.
+                Some(stamper) if is_clock_check && flights.is_empty() => {
+                    flights.extend(self.tick_if_due(stamper))
+                }
                 _ => {}
             }
-            // A leader holds offers back until the genesis is applied, because the ledger would refuse them.
-            let open = leading.is_none() || self.begun();
+
+            self.send_offers(leading.as_ref(), other_leader, &mut queue, &mut flights);
+            signing.extend(self.send_signatures(leading.as_ref(), other_leader, &mut signatures));
+        }
+    }
+
+    /// Brings the leader's timestamp up to date. Returns the next gate of a market, as of the same state of the ledger.
+    fn update_stamper(&self, stamper: &mut Stamper) -> Option<Timestamp> {
+        // The block releases the ledger's lock before the prober takes its own.
+        let (now, next_gate) = {
+            let ledger = status::read(&self.ledger);
+            (ledger.now(), ledger.next_gate())
+        };
+        stamper.update(self.prober.policy(now), now, Instant::now());
+        next_gate
+    }
+
+    /// Sends as many batches of queued offers as may be in flight: to the log if this node is `leading`, or else to the leader.
+    fn send_offers(
+        &self,
+        leading: Option<&Stamper>,
+        other_leader: Option<NodeId>,
+        queue: &mut VecDeque<Offer>,
+        flights: &mut FuturesUnordered<Flight>,
+    ) {
+        if let Some(stamper) = leading {
+            // Hold offers back until the genesis is applied, because the ledger would refuse them.
+            if !self.has_genesis() {
+                return;
+            }
+
             // Reject offers while the ledger's time may be far behind the clocks. Their senders retry.
-            if open && leading.is_some_and(|stamper| !stamper.policy().serves()) {
+            if !stamper.policy().serves() {
                 let answers = queue.drain(..).map(|offer| offer.answer).collect();
                 tell(answers, Err(NotProposed::NoLeader));
-            }
-            while open && !queue.is_empty() && flights.len() < IN_FLIGHT {
-                let offers = take(&mut queue);
-                flights.extend(match &leading {
-                    Some(stamper) => Some(self.propose(stamper, offers)),
-                    None => self.forward(leader.filter(|leader| *leader != id), offers),
-                });
-            }
-            // Signatures needn't wait for the genesis, because no block can exist before it.
-            match &leading {
-                _ if signatures.is_empty() => {}
-                Some(stamper) => {
-                    let (needless, due) = signatures.sort_out(&status::read(&self.ledger));
-                    tell(needless, Ok(()));
-                    signing.extend(due.map(|offers| self.propose(stamper, offers)));
-                }
-                None => {
-                    let leader = leader.filter(|leader| *leader != id);
-                    signing.extend(self.forward(leader, signatures.take()));
-                }
+                return;
             }
         }
+
+        while !queue.is_empty() && flights.len() < MAX_IN_FLIGHT {
+            let offers = take_batch(queue);
+            match leading {
+                Some(stamper) => flights.push(self.propose(stamper, offers)),
+                None => flights.extend(self.forward(other_leader, offers)),
+            }
+        }
+    }
+
+    /// Sends the buffered signatures that are due. They needn't wait for the genesis, because no block can exist before it.
+    fn send_signatures(
+        &self,
+        leading: Option<&Stamper>,
+        other_leader: Option<NodeId>,
+        signatures: &mut Signatures,
+    ) -> Option<Flight> {
+        if signatures.is_empty() {
+            return None;
+        }
+        let Some(stamper) = leading else {
+            return self.forward(other_leader, signatures.take());
+        };
+
+        let (needless, due) = signatures.sort_out(&status::read(&self.ledger));
+        tell(needless, Ok(()));
+        due.map(|offers| self.propose(stamper, offers))
     }
 
     /// Collects further queued offers, up to the size of one batch.
@@ -198,33 +253,36 @@ impl Batcher {
         let mut next = Some(first);
         while let Some(offer) = next {
             bytes += offer.bytes();
-            match offer.envelopes.is_empty() {
-                true => signatures.add(offer),
-                false => queue.extend(duplicates.admit(offer)),
+            if offer.envelopes.is_empty() {
+                signatures.add(offer);
+            } else {
+                queue.extend(duplicates.admit(offer));
             }
-            next = match bytes < BATCH_BYTES {
-                true => self.offers.try_recv().ok(),
-                false => None,
-            };
+
+            if bytes >= MAX_BATCH_BYTES {
+                return;
+            }
+            next = self.offers.try_recv().ok();
         }
     }
 
-    fn begun(&self) -> bool {
+    fn has_genesis(&self) -> bool {
         status::read(&self.ledger).genesis().is_some()
     }
 
+    /// Whether this node, as the leader, may propose clients' offers.
     fn serves(&self, stamper: &Stamper) -> bool {
-        stamper.policy().serves() && self.begun()
+        stamper.policy().serves() && self.has_genesis()
     }
 
     /// Proposes a new leader's first entry: the genesis if the log has none, else a tick or a jump. `None` if it must wait.
-    fn begin(&self, stamper: &Stamper) -> Option<Flight> {
+    fn propose_first_entry(&self, stamper: &Stamper) -> Option<Flight> {
         let status = self.replica.status();
         let (at, body) = match stamper.policy() {
             // The unapplied entries may include a genesis. A second one would be refused, but its timestamp would expire all nonces.
-            _ if !self.begun() && status.applied < status.last_log => return None,
+            _ if !self.has_genesis() && status.applied < status.last_log => return None,
             // Start at the majority's time, because the genesis's `created` comes from one machine's clock and may be days old.
-            policy if !self.begun() => (policy.target()?, Body::founding(self.genesis.clone())),
+            policy if !self.has_genesis() => (policy.target()?, Body::founding(self.genesis.clone())),
             TimePolicy::Jump(at) => {
                 tracing::info!(from = %stamper.stamp(), to = %at, "advancing the ledger's time to the majority's clocks");
                 (at, Body::Jump {})
@@ -232,25 +290,29 @@ impl Batcher {
             TimePolicy::Follow(_) | TimePolicy::Creep(_) => (stamper.stamp(), Body::Tick {}),
             TimePolicy::Wait => return None,
         };
-        Some(self.entries(vec![Entry { at, body }.encode().into()], Vec::new()))
+        Some(self.propose_entries(vec![Entry { at, body }.encode().into()], Vec::new()))
     }
 
     /// Advances the ledger's time if it lags by a tick.
-    fn tick(&self, stamper: &Stamper) -> Option<Flight> {
+    fn tick_if_due(&self, stamper: &Stamper) -> Option<Flight> {
         let at = stamper.stamp();
         let lag = Duration::from_millis(at.get().saturating_sub(status::read(&self.ledger).now().get()));
         (lag >= TICK).then(|| self.tick_at(at))
     }
 
-    fn tick_at(&self, at: ledger::Timestamp) -> Flight {
+    /// Proposes an entry that only carries the time.
+    fn tick_at(&self, at: Timestamp) -> Flight {
         let body = Body::Tick {};
-        self.entries(vec![Entry { at, body }.encode().into()], Vec::new())
+        self.propose_entries(vec![Entry { at, body }.encode().into()], Vec::new())
     }
 
+    /// On the leader: proposes offers as log entries with the current timestamp.
     fn propose(&self, stamper: &Stamper, offers: Vec<Offer>) -> Flight {
         let at = stamper.stamp();
         let mut batch = Batch::default();
-        offers.into_iter().for_each(|offer| batch.add(offer));
+        for offer in offers {
+            batch.add(offer);
+        }
 
         let may_share = |earlier: &[Epoch], next| {
             status::read(&self.ledger).may_share_block(earlier, next, &self.archiving)
@@ -266,10 +328,10 @@ impl Batcher {
                 &batch.attestations,
             ));
         }
-        self.entries(entries, batch.answers)
+        self.propose_entries(entries, batch.answers)
     }
 
-    fn entries(&self, entries: Vec<Bytes>, answers: Answers) -> Flight {
+    fn propose_entries(&self, entries: Vec<Bytes>, answers: Answers) -> Flight {
         let replica = self.replica.clone();
         Box::pin(async move {
             let result = match replica.propose(entries).await {
@@ -283,7 +345,8 @@ impl Batcher {
         })
     }
 
-    fn forward(&self, leader: Option<u64>, offers: Vec<Offer>) -> Option<Flight> {
+    /// On a follower: sends offers to the leader in one request, and rejects those that it can't send.
+    fn forward(&self, leader: Option<NodeId>, offers: Vec<Offer>) -> Option<Flight> {
         let mut batch = Batch::default();
         for offer in offers {
             if offer.forwarded || leader.is_none() {
@@ -292,7 +355,11 @@ impl Batcher {
                 batch.add(offer);
             }
         }
-        let leader = leader.filter(|_| !batch.answers.is_empty())?;
+        let leader = leader?;
+        if batch.answers.is_empty() {
+            return None;
+        }
+
         let Batch {
             envelopes,
             attestations,
@@ -304,10 +371,8 @@ impl Batcher {
         });
         let replica = self.replica.clone();
         Some(Box::pin(async move {
-            (
-                answers,
-                propose_result(call_leader(&replica, leader, request).await),
-            )
+            let called = call_leader(&replica, leader, request).await;
+            (answers, propose_result(called))
         }))
     }
 }
@@ -332,6 +397,7 @@ pub(super) async fn call_while_leader(
     }
 }
 
+/// Interprets the leader's response to a forwarded proposal.
 pub(super) fn propose_result(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
     match called {
         Ok(bytes) => match peer_protocol::decode(&bytes) {
@@ -352,12 +418,12 @@ pub(super) fn propose_result(called: Result<Bytes, CallError>) -> Result<(), Not
 }
 
 /// Takes offers up to the size of one batch, at least one.
-fn take(queue: &mut VecDeque<Offer>) -> Vec<Offer> {
+fn take_batch(queue: &mut VecDeque<Offer>) -> Vec<Offer> {
     let mut taken = Vec::new();
     let mut bytes = 0;
     while let Some(offer) = queue.front() {
         bytes += offer.bytes();
-        if !taken.is_empty() && bytes > BATCH_BYTES {
+        if !taken.is_empty() && bytes > MAX_BATCH_BYTES {
             break;
         }
         taken.extend(queue.pop_front());
@@ -365,6 +431,7 @@ fn take(queue: &mut VecDeque<Offer>) -> Vec<Offer> {
     taken
 }
 
+/// Gives all offers of a batch the same result.
 fn tell(answers: Answers, result: Result<(), NotProposed>) {
     for answer in answers {
         // The caller may have timed out, which doesn't affect the proposal.

@@ -36,6 +36,7 @@ impl Signatures {
             self.signers.entry(index).or_default().insert(node);
             newest = newest.max(index);
         }
+
         self.since.get_or_insert_with(Instant::now);
         self.offers.push((newest, offer));
     }
@@ -58,17 +59,19 @@ impl Signatures {
             .extract_if(.., |(newest, _)| Some(*newest) <= certified);
         let needless = needless.map(|(_, offer)| offer.answer).collect();
         self.signers.retain(|index, _| Some(*index) > certified);
+
         if self.offers.is_empty() {
             self.since = None;
             return (needless, None);
         }
-        let certify = |(index, signers): (&u64, &BTreeSet<NodeId>)| {
+
+        let completes_certificate = |(index, signers): (&u64, &BTreeSet<NodeId>)| {
             ledger.block(*index).is_some_and(|block| {
                 let signers = block.signatures.keys().chain(signers).copied().collect();
                 block.voters.certified_by(&signers)
             })
         };
-        let due = self.wait_until() <= Instant::now() || self.signers.iter().rev().any(certify);
+        let due = self.wait_until() <= Instant::now() || self.signers.iter().rev().any(completes_certificate);
         (needless, due.then(|| self.take()))
     }
 

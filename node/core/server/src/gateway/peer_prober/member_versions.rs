@@ -156,18 +156,18 @@ impl MemberVersions {
         self.check_answers(version)?;
 
         let nodes: Vec<NodeId> = self.blockers(version).collect();
-        match nodes.is_empty() {
-            true => Ok(()),
-            false => Err(RequestError::MemberVersionUnknown { nodes }),
+        if !nodes.is_empty() {
+            return Err(RequestError::MemberVersionUnknown { nodes });
         }
+        Ok(())
     }
 
     fn check_answers(&self, version: u8) -> Result<(), RequestError> {
         let nodes = self.older_than(version);
-        match nodes.is_empty() {
-            true => Ok(()),
-            false => Err(RequestError::MemberTooOld { nodes }),
+        if !nodes.is_empty() {
+            return Err(RequestError::MemberTooOld { nodes });
         }
+        Ok(())
     }
 }
 

@@ -74,6 +74,7 @@ struct Answer {
 }
 
 impl State {
+    /// A member's last answer, unless it has expired.
     fn fresh(&self, node: NodeId) -> Option<&Answer> {
         let answer = self.answers.get(&node)?;
         (answer.received.elapsed() <= VALID).then_some(answer)
@@ -173,49 +174,51 @@ impl PeerProber {
         std::future::pending().await
     }
 
+    /// Probes each other member whenever its last answer is about to become too old, with at most one probe under way for each.
     async fn probe_members(&self, replica: &Replica) {
         let mut status = replica.watch_status();
-        let mut seen = Status::default();
+        let mut known_status = Status::default();
         let mut probes = FuturesUnordered::new();
-        let mut asked = BTreeSet::new();
+        let mut under_way = BTreeSet::new();
         let mut tick = tokio::time::interval(EVERY);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
             // Probe at once after an election or a membership change: a new leader needs the members' clocks before it can serve.
-            let is_news = |now: &Status| (now.leader, now.membership_at) != (seen.leader, seen.membership_at);
-            let news = async { status.wait_for(is_news).await.is_ok() };
+            let has_changed = |now: &Status| {
+                now.leader != known_status.leader || now.membership_at != known_status.membership_at
+            };
+            let change = async { status.wait_for(has_changed).await.is_ok() };
             let answered = tokio::select! {
                 biased;
                 Some(answered) = probes.next() => Some(answered),
-                alive = news => if alive { None } else { return },
+                is_running = change => if is_running { None } else { return },
                 _ = tick.tick() => None,
             };
+
             if let Some((node, answer)) = answered {
-                asked.remove(&node);
+                under_way.remove(&node);
                 self.note(node, answer);
             } else {
-                let rest = match is_news(&status.borrow()) {
-                    true => Duration::ZERO,
-                    false => cadence::probe(replica.timing()).saturating_sub(EVERY),
+                let max_age = if has_changed(&status.borrow()) {
+                    Duration::ZERO
+                } else {
+                    cadence::probe(replica.timing()).saturating_sub(EVERY)
                 };
-                seen = status.borrow().clone();
-                self.set_members(&seen);
-                for &node in seen.addrs.keys() {
-                    if node != self.node && !self.answered_within(node, rest) && asked.insert(node) {
+                known_status = status.borrow().clone();
+                self.set_members(&known_status);
+
+                for &node in known_status.addrs.keys() {
+                    let is_due = node != self.node && !self.answered_within(node, max_age);
+                    if is_due && under_way.insert(node) {
                         probes.push(async move { (node, self.timed_probe(replica, node).await) });
                     }
                 }
             }
+
             self.note_ledger();
             self.probed.notify_waiters();
-
-            let rejections = replica.rejections();
-            let refusals = rejections
-                .borrow()
-                .values()
-                .filter(|why| **why == Rejection::Removed)
-                .count();
-            self.notice_removal(refusals);
+            self.notice_removal(refusals_as_removed(replica));
         }
     }
 
@@ -248,6 +251,7 @@ impl PeerProber {
             .retain(|node, _| status.addrs.contains_key(node));
     }
 
+    /// Records the result of a probe.
     fn note(&self, node: NodeId, answer: Result<Option<Report>, CallError>) {
         let mut state = self.state.lock();
         match answer {
@@ -257,7 +261,9 @@ impl PeerProber {
                 state.versions.note_answer(node, report);
                 state.unreachable.remove(&node);
             }
-            Err(error) => drop(state.unreachable.insert(node, error.to_string())),
+            Err(error) => {
+                state.unreachable.insert(node, error.to_string());
+            }
         }
     }
 
@@ -271,11 +277,14 @@ impl PeerProber {
     fn notice_removal(&self, refusals: usize) {
         let in_ledger = self.registry().removed.contains(&self.node);
         let mut state = self.state.lock();
+
         let reports = state.members.iter().filter_map(|node| state.fresh(*node)?.report);
         let (agree, deny): (Vec<Report>, Vec<Report>) = reports.partition(|report| report.asker_removed);
-        let votes = state.configs.iter().any(|voters| voters.contains(&self.node));
-        let removed = (in_ledger && !votes) || agree.len() + refusals > deny.len();
-        if removed && !std::mem::replace(&mut state.removed, true) {
+        let is_voter = state.configs.iter().any(|voters| voters.contains(&self.node));
+        let is_removed = (in_ledger && !is_voter) || agree.len() + refusals > deny.len();
+
+        if is_removed && !state.removed {
+            state.removed = true;
             tracing::warn!(
                 "this node was removed from the cluster: stop it and delete it from the cluster files"
             );
@@ -315,6 +324,7 @@ impl PeerProber {
         if action.version() <= COMMON_VERSION {
             return self.check_readable(action);
         }
+
         let probes_done = deadline.min(Instant::now() + PATIENCE);
         loop {
             let probed = self.probed.notified();
@@ -355,7 +365,9 @@ impl PeerProber {
     }
 
     fn clocks(&self) -> Clocks {
-        let (own, state) = (self.clock.now(), self.state.lock());
+        let own = self.clock.now();
+        let state = self.state.lock();
+
         // The response's transit time is ignored, so this underestimates the peer's clock.
         let reported = |node| {
             let answer = state.fresh(node)?;
@@ -369,6 +381,8 @@ impl PeerProber {
                 reported(node)
             }
         };
+
+        // Any time will do here, because it only matters whether enough members have one.
         let answers = |node| (node == self.node || state.fresh(node).is_some()).then_some(own);
         Clocks {
             own,
@@ -447,7 +461,12 @@ impl PeerProber {
             auto: policy.auto,
             grace_epochs: policy.grace_epochs,
         });
-        let (clocks, ledger, registry) = (self.clocks(), self.status_cell.get(), self.registry());
+
+        // These come before the lock on the state, because `clocks` takes that too.
+        let clocks = self.clocks();
+        let ledger = self.status_cell.get();
+        let registry = self.registry();
+
         let minus = |a: Timestamp, b: Timestamp| a.get().cast_signed() - b.get().cast_signed();
         let state = self.state.lock();
         Health {
@@ -457,15 +476,22 @@ impl PeerProber {
             round_trips: state.links.round_trips(),
             recent_elections: state.links.recent_elections(),
             sealing,
-            lag_ms: clocks
-                .majority
-                .filter(|_| ledger.begun)
-                .map(|time| minus(time, ledger.now)),
+            lag_ms: match clocks.majority {
+                Some(time) if ledger.begun => Some(minus(time, ledger.now)),
+                _ => None,
+            },
             skew_ms: clocks.majority.map(|time| minus(clocks.own, time)),
             jump_blocked_by: state.versions.blockers(JUMP_VERSION).collect(),
             ..Health::default()
         }
     }
+}
+
+/// The number of peers that refuse connections with this node because it was removed.
+fn refusals_as_removed(replica: &Replica) -> usize {
+    let rejections = replica.rejections();
+    let by_peer = rejections.borrow();
+    by_peer.values().filter(|why| **why == Rejection::Removed).count()
 }
 
 /// Asks a member for its report; `None` from a build without reports.
