@@ -210,9 +210,10 @@ impl Applier {
     fn builder(&self, applied: &mut Applied, captured: Captured) -> Builder {
         Builder {
             captured: Mutex::new(Some(captured)),
-            priority: match std::mem::take(&mut applied.urgent) {
-                true => Priority::Beside,
-                false => Priority::Behind,
+            priority: if std::mem::take(&mut applied.urgent) {
+                Priority::Beside
+            } else {
+                Priority::Behind
             },
             applier: self.clone(),
         }
@@ -279,7 +280,8 @@ impl Applier {
             let rest = committed.split_off(end);
             self.apply_batch(&entries[..end], committed, checkpoint.is_some())
                 .await?;
-            (entries, committed) = (&entries[end..], rest);
+            entries = &entries[end..];
+            committed = rest;
         }
         Ok(())
     }
@@ -327,9 +329,10 @@ impl Applier {
             block_in_place(|| applied.machine.checkpoint(Position { last, membership }));
             applied.restart_interval(self.due());
         }
-        let due = match applied.awaited {
-            true => self.is_ready_for_snapshot(&applied),
-            false => applied.bytes >= self.due() || self.is_checkpoint_due(&applied),
+        let due = if applied.awaited {
+            self.is_ready_for_snapshot(&applied)
+        } else {
+            applied.bytes >= self.due() || self.is_checkpoint_due(&applied)
         };
         drop(applied);
         self.progress.send_replace(Some(last.index()));
@@ -399,13 +402,15 @@ impl RaftStateMachine<TypeConfig> for Applier {
     where
         Strm: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        let (mut entries, mut responders) = (Vec::<Entry>::new(), Vec::new());
+        let mut entries = Vec::<Entry>::new();
+        let mut responders = Vec::new();
         while let Some(item) = stream.next().await {
             let (entry, responder) = item?;
             entries.push(entry);
             responders.push(responder);
         }
-        let (mut done, mut responders) = (0, responders.into_iter());
+        let mut done = 0;
+        let mut responders = responders.into_iter();
         while done < entries.len() {
             let batch = self.log.first_batch(&entries[done..], self.batch_bytes).await?;
             let count = batch.len();

@@ -22,9 +22,10 @@ pub fn group_id(cluster: [u8; 32], number: u32, generation: [u8; 32]) -> [u8; 32
 
 /// The number of the generation with the id `group`, if it belongs to the same cluster as the group or cluster id `related`.
 pub fn generation_of(group: &[u8; 32], related: &[u8; 32]) -> Option<u32> {
-    let number = match group[16..20] == *TAG {
-        true => u32::from_be_bytes([group[20], group[21], group[22], group[23]]),
-        false => 0,
+    let number = if group[16..20] == *TAG {
+        u32::from_be_bytes([group[20], group[21], group[22], group[23]])
+    } else {
+        0
     };
     (group[..16] == related[..16]).then_some(number)
 }

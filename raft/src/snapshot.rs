@@ -105,9 +105,10 @@ impl Draft {
     /// `InvalidData` if the chunk exceeds the announced length.
     pub(crate) fn expects(&self, piece: &Bytes) -> io::Result<()> {
         let end = self.written + piece.len() as u64;
-        match self.announced.is_some_and(|(bytes, _)| end > bytes) {
-            true => Err(bad(&self.path, "more bytes than announced")),
-            false => Ok(()),
+        if self.announced.is_some_and(|(bytes, _)| end > bytes) {
+            Err(bad(&self.path, "more bytes than announced"))
+        } else {
+            Ok(())
         }
     }
 
@@ -116,15 +117,16 @@ impl Draft {
     /// # Errors
     /// `InvalidData` if the body doesn't match.
     pub(crate) fn check(&self) -> io::Result<()> {
-        match self
+        if self
             .announced
             .is_none_or(|announced| announced == (self.written, self.crc))
         {
-            true => Ok(()),
-            false => Err(bad(
+            Ok(())
+        } else {
+            Err(bad(
                 &self.path,
                 "the bytes don't match the announced length or checksum",
-            )),
+            ))
         }
     }
 

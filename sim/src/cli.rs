@@ -91,7 +91,8 @@ struct ForSeed<A: Args> {
 }
 
 fn refuse_file(file: &str) -> Result<String, String> {
-    let (name, file) = (program::name(), program::quoted(file));
+    let name = program::name();
+    let file = program::quoted(file);
     Err(format!(
         "this command draws its faults from --seed; to run a scenario, use `{name} scenario {file}`"
     ))

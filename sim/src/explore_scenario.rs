@@ -158,7 +158,8 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
     // The child processes' own announcements are not shown.
     case.print_source_notes();
     case.programs.iter().for_each(crate::program::announce);
-    let (executable, path) = (std::env::current_exe()?, std::path::absolute(&source.file)?);
+    let executable = std::env::current_exe()?;
+    let path = std::path::absolute(&source.file)?;
     let options = |seed: u64| {
         let mut words = vec!["--seed".to_owned(), seed.to_string()];
         if let Some(nodes) = args.nodes {

@@ -40,7 +40,8 @@ To run a real cluster, inject faults into it, or study a community, see `gridsea
 /// Replaces the command's list of subcommands with the groups.
 pub(crate) fn grouped(command: clap::Command) -> clap::Command {
     let styles = command.get_styles();
-    let (header, literal) = (*styles.get_header(), *styles.get_literal());
+    let header = *styles.get_header();
+    let literal = *styles.get_literal();
     let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n\n");
     // Writing to a string can't fail.
     for (heading, commands) in GROUPS {

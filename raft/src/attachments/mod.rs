@@ -76,9 +76,10 @@ impl Attachment {
     }
 
     pub(crate) fn path(&self) -> io::Result<String> {
-        match self.is_sane() {
-            true => Ok(format!("{DIR}/{}", self.name)),
-            false => Err(bad(&self.name, "invalid attachment name")),
+        if self.is_sane() {
+            Ok(format!("{DIR}/{}", self.name))
+        } else {
+            Err(bad(&self.name, "invalid attachment name"))
         }
     }
 }
@@ -299,7 +300,8 @@ impl Attachments {
             // Ask all members again at once: one that failed to supply the file earlier may have it now.
             if let Some(damage) = self.0.damaged.lock().get_mut(&attachment.name) {
                 damage.what = what.to_owned();
-                (damage.tried, damage.needed) = (None, true);
+                damage.tried = None;
+                damage.needed = true;
             }
             self.0.changed.send_replace(());
         }
@@ -603,11 +605,12 @@ impl Draft {
     /// Checks that the file is complete and has the announced digest.
     pub(crate) fn check(&self) -> io::Result<()> {
         let digest = self.hash.clone().map(Sha256::finalize);
-        match self.written == self.attachment.bytes
+        if self.written == self.attachment.bytes
             && digest.is_none_or(|digest| digest == self.attachment.digest)
         {
-            true => Ok(()),
-            false => Err(self.wrong_content()),
+            Ok(())
+        } else {
+            Err(self.wrong_content())
         }
     }
 
@@ -662,9 +665,10 @@ impl OutgoingFile {
         let left = self.attachment.bytes - self.sent;
         if left == 0 {
             let digest = std::mem::take(&mut self.hash).finalize();
-            return match digest[..] == self.attachment.digest {
-                true => Ok(None),
-                false => Err(self.damaged(DAMAGED)),
+            return if digest[..] == self.attachment.digest {
+                Ok(None)
+            } else {
+                Err(self.damaged(DAMAGED))
             };
         }
         let len = usize::try_from(left).unwrap_or(len).min(len);

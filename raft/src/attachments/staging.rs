@@ -46,9 +46,10 @@ impl Attachments {
             .iter()
             .filter_map(|one| self.0.staged.lock().remove_entry(one))
             .collect();
-        match drafts.is_empty() {
-            true => Ok(()),
-            false => self.rename(drafts).await.map_err(|error| self.fail(error)),
+        if drafts.is_empty() {
+            Ok(())
+        } else {
+            self.rename(drafts).await.map_err(|error| self.fail(error))
         }
     }
 
@@ -56,7 +57,8 @@ impl Attachments {
     pub(crate) async fn discard_staged(&self) -> io::Result<()> {
         let _alone = self.0.sweeping.lock().await;
         let unused: Vec<_> = {
-            let (mut staged, held) = (self.0.staged.lock(), self.0.held.lock());
+            let mut staged = self.0.staged.lock();
+            let held = self.0.held.lock();
             staged
                 .extract_if(.., |one, _| !held.contains_key(&one.name))
                 .collect()

@@ -183,7 +183,8 @@ impl Disk for FileDisk {
     }
 
     fn open<'a>(&'a self, path: &'a str, create: bool) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
-        let (path, counted) = (self.path(path), Arc::clone(&self.counted));
+        let path = self.path(path);
+        let counted = Arc::clone(&self.counted);
         let writable = self.writable;
         let open = move |path: &Path| {
             let mut options = OpenOptions::new();
@@ -198,7 +199,8 @@ impl Disk for FileDisk {
     }
 
     fn create_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
-        let (root, path) = (Arc::clone(&self.root), self.path(dir));
+        let root = Arc::clone(&self.root);
+        let path = self.path(dir);
         Box::pin(blocking(move || {
             if !path.is_dir() {
                 return create_durably(&path);
@@ -223,7 +225,8 @@ impl Disk for FileDisk {
     }
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, io::Result<()>> {
-        let (from, to) = (self.path(from), self.path(to));
+        let from = self.path(from);
+        let to = self.path(to);
         Box::pin(blocking(move || fs::rename(&from, &to).map_err(at(&from))))
     }
 
@@ -294,9 +297,10 @@ impl DiskFile for OpenFile {
     fn read_at(&self, offset: u64, len: usize) -> BoxFuture<'_, io::Result<Bytes>> {
         self.run(move |file| {
             // Limit a large buffer to the file's size, because the length may come from a corrupt header.
-            let len = match len > LARGE_READ {
-                true => file.metadata()?.len().saturating_sub(offset).min(len as u64) as usize,
-                false => len,
+            let len = if len > LARGE_READ {
+                file.metadata()?.len().saturating_sub(offset).min(len as u64) as usize
+            } else {
+                len
             };
             let mut buffer = vec![0; len];
             let mut filled = 0;

@@ -99,7 +99,9 @@ impl Disk for MonitoredDisk {
     fn sync_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         let copy = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
         let failure = Arc::clone(self.directories.lock().entry(dir.to_owned()).or_default());
-        let (disk, unfinished, dir) = (Arc::clone(&self.inner), self.unfinished.clone(), dir.to_owned());
+        let disk = Arc::clone(&self.inner);
+        let unfinished = self.unfinished.clone();
+        let dir = dir.to_owned();
         Box::pin(async move {
             let mut failure = failure.lock_owned().await;
             if let Some(error) = &*failure {

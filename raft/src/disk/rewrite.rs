@@ -16,13 +16,15 @@ const CHUNK: usize = 1 << 20;
 
 /// Replaces a file with a synced copy. The caller must sync the directory.
 pub(crate) async fn rewrite_file(disk: &dyn Disk, dir: &str, name: &str) -> io::Result<()> {
-    let (path, draft) = (format!("{dir}/{name}"), format!("{dir}/{DRAFT}"));
+    let path = format!("{dir}/{name}");
+    let draft = format!("{dir}/{DRAFT}");
     let source = disk.open(&path, false).await?;
     match disk.remove(&draft).await {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         removed => removed?,
     }
-    let (copy, size) = (disk.open(&draft, true).await?, source.size().await?);
+    let copy = disk.open(&draft, true).await?;
+    let size = source.size().await?;
     for offset in (0..size).step_by(CHUNK) {
         copy.write_at(offset, source.read_at(offset, CHUNK).await?)
             .await?;

@@ -92,7 +92,8 @@ impl Index {
 
     pub(super) fn append(&mut self, entries: &[Entry]) -> io::Result<()> {
         for entry in entries {
-            let (index, next) = (entry.log_id.index(), self.next());
+            let index = entry.log_id.index();
+            let next = self.next();
             if index != next && !(self.slots.is_empty() && self.purged.is_none()) {
                 return Err(io::Error::other(format!(
                     "entry {index} appended, but {next} was expected"

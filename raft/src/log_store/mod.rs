@@ -338,7 +338,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         *self.vote_write.lock() = VoteWrite::Running;
         self.writer.send(Op::Vote(*vote, tx))?;
         rx.await.map_err(|_| gone())??;
-        let (at, took) = (Instant::now(), began.elapsed());
+        let at = Instant::now();
+        let took = began.elapsed();
         *self.vote_write.lock() = VoteWrite::Done { at, took };
         self.index.lock().vote = Some(*vote);
         Ok(())

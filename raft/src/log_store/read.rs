@@ -48,12 +48,14 @@ async fn read_run(run: &mut Vec<(LogId, FrameLocation)>, entries: &mut Vec<Entry
     let (Some((_, first)), Some((_, last))) = (run.first(), run.last()) else {
         return Ok(());
     };
-    let (segment, base) = (first.segment.clone(), first.offset);
+    let segment = first.segment.clone();
+    let base = first.offset;
     let span = usize::try_from(last.offset + u64::from(last.len) - base).map_err(io::Error::other)?;
     let bytes = segment.file.read_at(base, span).await?;
     for (log_id, place) in run.drain(..) {
         let bad = |what: &dyn std::fmt::Display| {
-            let (path, at) = (segment.path(), place.offset);
+            let path = segment.path();
+            let at = place.offset;
             io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("{path} at {at}: entry {log_id}: {what}"),

@@ -62,7 +62,8 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
     }
     let snapshots = super::files(from, snapshot::DIR).await?;
     if let Some(path) = snapshots.iter().rfind(|path| !path.ends_with("empty.snap")) {
-        let (source, target) = (from.open(path, false).await?, to.open(path, true).await?);
+        let source = from.open(path, false).await?;
+        let target = to.open(path, true).await?;
         for offset in (0..source.size().await?).step_by(PIECE) {
             target
                 .write_at(offset, source.read_at(offset, PIECE).await?)

@@ -246,11 +246,12 @@ async fn read_attachment(disk: &dyn Disk, attachment: &Attachment) -> io::Result
     // Limit the read to the file's size, because the length comes from a snapshot that may be untrusted.
     let len = usize::try_from(attachment.bytes.min(file.size().await?)).map_err(io::Error::other)?;
     let content = file.read_at(0, len + 1).await?;
-    match Attachment::of(attachment.name.clone(), &content) == *attachment {
-        true => Ok(content),
-        false => Err(invalid(format!(
+    if Attachment::of(attachment.name.clone(), &content) == *attachment {
+        Ok(content)
+    } else {
+        Err(invalid(format!(
             "{path} is corrupt: its length or SHA-256 is wrong"
-        ))),
+        )))
     }
 }
 

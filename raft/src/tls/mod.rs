@@ -153,9 +153,10 @@ impl PeerTls {
 
     pub(crate) fn note_connection(&self, peer: u64, encrypted: bool) {
         let plain = &mut self.0.state.lock().plain;
-        match encrypted {
-            true => plain.remove(&peer),
-            false => plain.insert(peer),
+        if encrypted {
+            plain.remove(&peer);
+        } else {
+            plain.insert(peer);
         };
     }
 
@@ -192,7 +193,8 @@ impl PeerTls {
         };
         // rustls requires a server name, but this one is neither sent nor checked: peers are identified by their keys.
         let name = ServerName::from(Ipv4Addr::UNSPECIFIED);
-        let (mut client_hello, mut written) = (Vec::new(), Ok(0));
+        let mut client_hello = Vec::new();
+        let mut written = Ok(0);
         let handshake = connector.connect_with(name, unconnected, |connection| {
             written = connection.write_tls(&mut client_hello);
         });

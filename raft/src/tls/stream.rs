@@ -112,9 +112,10 @@ impl AsyncWrite for Revocable {
         cx: &mut Context<'_>,
         bufs: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        match self.revoked.is_cancelled() {
-            true => revoked(),
-            false => Pin::new(&mut self.stream).poll_write_vectored(cx, bufs),
+        if self.revoked.is_cancelled() {
+            revoked()
+        } else {
+            Pin::new(&mut self.stream).poll_write_vectored(cx, bufs)
         }
     }
 

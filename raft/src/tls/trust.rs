@@ -95,9 +95,10 @@ impl Trust {
         let is_pinned = self.pinned.get(&node) == Some(key) && !self.replaced.contains(key);
         if self.registry.removed.contains(&node) {
             let is_its_key = is_pinned || self.last.get(&node) == Some(key);
-            return match is_its_key && self.members.contains(&node) {
-                true => Ok(()),
-                false => Err(Distrust::Removed),
+            return if is_its_key && self.members.contains(&node) {
+                Ok(())
+            } else {
+                Err(Distrust::Removed)
             };
         }
         if self.registry.revoked.contains(key) {

@@ -41,7 +41,8 @@ impl End {
             return Ok(None);
         }
         let crc = crc32c(&bytes[..BYTES - 4]);
-        let (segment, offset) = (bytes.get_u64(), bytes.get_u64());
+        let segment = bytes.get_u64();
+        let offset = bytes.get_u64();
         Ok((bytes.get_u32() == crc).then_some(End { segment, offset }))
     }
 
@@ -54,7 +55,8 @@ impl End {
 
     /// Describes the loss, if the intact frames end before this position, at `offset` in `segment`.
     pub(super) fn shortfall(self, segment: u64, offset: u64) -> Option<String> {
-        let (path, synced) = (segment::path(self.segment), self.offset);
+        let path = segment::path(self.segment);
+        let synced = self.offset;
         let intact = if segment == self.segment { offset } else { 0 };
         (End { segment, offset } < self)
             .then(|| format!("{path} is intact up to byte {intact}, but was synced up to byte {synced}"))

@@ -108,7 +108,8 @@ pub(crate) async fn damaged_end(
     let Ok((identity, mut seq)) = segment::decode_head(bytes.clone(), end.segment, cluster, node) else {
         return Ok(end.shortfall(end.segment, 0));
     };
-    let (salt, mut offset) = (identity.salt(end.segment), segment::HEAD_BYTES);
+    let salt = identity.salt(end.segment);
+    let mut offset = segment::HEAD_BYTES;
     while let Some((_, body)) = whole_frame(salt, &bytes, offset, seq) {
         offset += body.len() + frame::FRAME_OVERHEAD;
         seq += 1;

@@ -74,9 +74,10 @@ impl Poison {
 
     /// Fails if a failure has been reported.
     fn check(&self) -> io::Result<()> {
-        match self.0.lock().is_some() {
-            true => Ok(()),
-            false => Err(io::Error::other("an earlier sync of the log has failed")),
+        if self.0.lock().is_some() {
+            Ok(())
+        } else {
+            Err(io::Error::other("an earlier sync of the log has failed"))
         }
     }
 }
@@ -239,9 +240,10 @@ impl Writer {
                 Err(_) if self.take_mark() => (vec![Op::Flush(oneshot::channel().0)], None),
                 Err(_) => (Vec::new(), None),
             };
-            let mut result = match ops.is_empty() {
-                true => Ok(()),
-                false => self.write(ops).await,
+            let mut result = if ops.is_empty() {
+                Ok(())
+            } else {
+                self.write(ops).await
             };
             if self.end.is_due() || close.is_some() || result.is_err() {
                 let recorded = self.end.write().await;

@@ -39,7 +39,8 @@ pub struct Archiving {
 impl Archiving {
     fn read(&self, epoch: Epoch, files: &[ArchiveFile]) -> ArchivedEpoch {
         let stored = &self.archive[&(epoch, files[0].name.clone())];
-        let (rows, seals) = (stored.rows.iter().cloned(), stored.seals.iter().cloned());
+        let rows = stored.rows.iter().cloned();
+        let seals = stored.seals.iter().cloned();
         ArchivedEpoch::restore(self.ledger.bounds(), epoch, rows, seals, &stored.rest)
             .expect("our own archive")
     }

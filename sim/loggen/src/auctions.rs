@@ -47,9 +47,10 @@ impl Log {
                 let actions = (0..seed % 8).map(|_| parties.backdated()).collect();
                 parties.log.submit(actions);
             }
-            match parties.log.rng.chance(if step < steps { 80 } else { 10 }) {
-                true => parties.trade(),
-                false => parties.settle(),
+            if parties.log.rng.chance(if step < steps { 80 } else { 10 }) {
+                parties.trade()
+            } else {
+                parties.settle()
             }
         }
         if seed.is_multiple_of(2) {
@@ -98,7 +99,8 @@ impl Parties {
             metadata: [].into(),
         }));
         for market in [MARKETS[0], MARKETS[1]].map(asset) {
-            let (terms, first) = (terms(&mut self.log.rng), self.log.rng.below(self.assets));
+            let terms = terms(&mut self.log.rng);
+            let first = self.log.rng.below(self.assets);
             let members = (first..first + self.assets).filter(|_| self.log.rng.chance(95));
             let assets = members
                 .map(|number| asset(&format!("a{}", number % self.assets)))
@@ -115,9 +117,10 @@ impl Parties {
 
     /// The gateway signs most actions, because it needs nobody's consent.
     fn send(&mut self, action: Action) {
-        match self.log.rng.chance(60) {
-            true => self.log.submit(vec![action]),
-            false => self.submit(action),
+        if self.log.rng.chance(60) {
+            self.log.submit(vec![action])
+        } else {
+            self.submit(action)
         }
     }
 
@@ -132,7 +135,8 @@ impl Parties {
             4 | 5 => self.change_above(),
             _ => {}
         }
-        let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
+        let cluster = &mut self.log.cluster;
+        let rng = &mut self.log.rng;
         let is_near = |gate: &u64| (cluster.now + 1..cluster.now + EPOCH_MS / 4).contains(gate);
         if let Some(gate) = cluster.ledger.next_gate().map(|gate| gate.get()).filter(is_near) {
             cluster.now = gate - rng.below(2);
@@ -167,7 +171,8 @@ impl Parties {
     /// Suspends a member, which then orders, and usually admits it again.
     fn suspension(&mut self) {
         let list = self.order_list();
-        let (market, assets) = (list.market.clone(), vec![list.asset.clone()]);
+        let market = list.market.clone();
+        let assets = vec![list.asset.clone()];
         self.send(Action::SuspendMembers {
             market: market.clone(),
             assets: assets.clone(),
@@ -180,10 +185,12 @@ impl Parties {
 
     /// A list whose bids are below its offers, or one with a single defect.
     fn order_list(&mut self) -> OrderList {
-        let (rng, next) = (&mut self.log.rng, self.log.cluster.now / EPOCH_MS + 1);
+        let rng = &mut self.log.rng;
+        let next = self.log.cluster.now / EPOCH_MS + 1;
         let bids_below = rng.pick(&[i64::MIN, i64::MIN, PRICES[3], i64::MAX, i64::MAX]);
         let orders = (0..=rng.below(3)).map(|_| {
-            let (energy, price) = (rng.between(1, 500), rng.pick(&PRICES));
+            let energy = rng.between(1, 500);
+            let price = rng.pick(&PRICES);
             let side = if price < bids_below {
                 Side::Bid
             } else {
@@ -221,7 +228,8 @@ impl Parties {
     fn market_change(&mut self) -> Action {
         let rng = &mut self.log.rng;
         let market = asset(rng.pick(&[MARKETS[0], MARKETS[1], MARKETS[1], MARKETS[2], "a1"]));
-        let (mut terms, beyond) = (terms(rng), rng.between(0, 1));
+        let mut terms = terms(rng);
+        let beyond = rng.between(0, 1);
         match rng.below(20) {
             0..3 => return Action::CloseMarket { market },
             3..8 => {
@@ -282,11 +290,9 @@ impl Parties {
 
     /// A landlord adds a contract above a tenant's orders, and then changes its status. The tenant sometimes consents.
     fn tenancy(&mut self) {
-        let (market, flat, next) = (
-            asset("rented"),
-            asset("flat"),
-            self.log.cluster.now / EPOCH_MS + 1,
-        );
+        let market = asset("rented");
+        let flat = asset("flat");
+        let next = self.log.cluster.now / EPOCH_MS + 1;
         let terms = MarketTerms {
             horizon: 200,
             ..terms(&mut self.log.rng)
@@ -335,9 +341,12 @@ impl Parties {
         ]);
         let rng = &mut self.log.rng;
         let mut sale = self.log.generator.new_contract(rng);
-        (sale.status, sale.terms.delivery) = (Status::Active, Delivery::Matched);
-        (sale.terms.asset, sale.terms.partner) = (asset("let/house"), asset("let/shop"));
-        (sale.terms.valid_from, sale.terms.valid_until) = (rng.maybe(20, |_| epoch(next)), None);
+        sale.status = Status::Active;
+        sale.terms.delivery = Delivery::Matched;
+        sale.terms.asset = asset("let/house");
+        sale.terms.partner = asset("let/shop");
+        sale.terms.valid_from = rng.maybe(20, |_| epoch(next));
+        sale.terms.valid_until = None;
         sale.terms.id = "let/sale".parse().expect("a name");
         let mut actions: Vec<Action> = vec![sale.clone().into()];
         for change in [Change::Suspend, Change::Activate, Change::Cancel, Change::Cancel] {
@@ -361,7 +370,8 @@ impl Parties {
 
     /// More books become due at once than one entry clears.
     fn backlog(&mut self) {
-        let (market, first) = (asset("backlog"), self.log.cluster.now / EPOCH_MS + 3);
+        let market = asset("backlog");
+        let first = self.log.cluster.now / EPOCH_MS + 3;
         let terms = MarketTerms {
             horizon: 10_000,
             ..terms(&mut self.log.rng)
@@ -373,7 +383,8 @@ impl Parties {
             revision: 1,
             orders: Vec::new(),
         };
-        let (lists, assets) = ((first..first + 1_000).map(list).collect(), vec![asset("a0")]);
+        let lists = (first..first + 1_000).map(list).collect();
+        let assets = vec![asset("a0")];
         self.log.submit(vec![
             Action::OpenMarket {
                 market: market.clone(),

@@ -81,9 +81,10 @@ impl Cluster {
             booked: Vec::new(),
             log: Vec::new(),
         };
-        cluster.apply(match genesis.is_joint() {
-            true => Body::founding(genesis),
-            false => Body::Genesis { genesis },
+        cluster.apply(if genesis.is_joint() {
+            Body::founding(genesis)
+        } else {
+            Body::Genesis { genesis }
         });
         cluster
     }

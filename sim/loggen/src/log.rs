@@ -221,13 +221,15 @@ impl Log {
             1 => envelope.signer = public(&key(99)),
             2 => {
                 let (action, _) = self.generator.action(&mut self.rng);
-                let (nonce, until) = (envelope.nonce, envelope.not_after.get());
+                let nonce = envelope.nonce;
+                let until = envelope.not_after.get();
                 envelope = sign(&self.cluster.ledger, &key(GATEWAY), nonce, until, action);
             }
             3 => {
                 let ahead = self.rng.pick(&[0, 1, 900_000, 900_001]);
                 let until = self.cluster.now + ahead;
-                let (nonce, action) = (envelope.nonce, envelope.action.clone());
+                let nonce = envelope.nonce;
+                let action = envelope.action.clone();
                 envelope = sign(&self.cluster.ledger, &key(GATEWAY), nonce, until, action);
             }
             // An auditor signs an action that it usually has no right to.

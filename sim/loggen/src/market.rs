@@ -90,7 +90,8 @@ impl Log {
     /// One contract, or a pool of two or three. They are numbered from `first`.
     fn contracts(&mut self, first: usize) -> Vec<Action> {
         let rng = &mut self.rng;
-        let (asset, priority) = (self.generator.asset(rng), rng.between(0, 1));
+        let asset = self.generator.asset(rng);
+        let priority = rng.between(0, 1);
         let direction = rng.pick(&[Direction::To, Direction::To, Direction::From]);
         let pool = |shares: &[Option<u32>]| shares.iter().map(|&share| Delivery::Shared { share }).collect();
         let deliveries: Vec<Delivery> = match rng.below(12) {
@@ -130,9 +131,10 @@ impl Log {
             settlement
         };
         let settlements = (0..6).map(value).collect();
-        match self.generator.rules > 1 && self.rng.chance(50) {
-            true => Action::SetTotals { totals: settlements },
-            false => Action::Settle { settlements },
+        if self.generator.rules > 1 && self.rng.chance(50) {
+            Action::SetTotals { totals: settlements }
+        } else {
+            Action::Settle { settlements }
         }
     }
 
@@ -146,7 +148,8 @@ impl Log {
     /// Generates a reading that usually follows the meter's last one, often into a sealed epoch. Other readings are not newer than the
     /// last one, are lower, or are out of range.
     pub(crate) fn reading(&mut self, epoch_ms: u64) -> Action {
-        let (rng, now) = (&mut self.rng, self.cluster.now);
+        let rng = &mut self.rng;
+        let now = self.cluster.now;
         let meter = self.generator.asset(rng);
         let last = self.cluster.ledger.last_reading(&meter);
         let (time, value) = last.map_or((7 * epoch_ms, 1_000), |last| {

@@ -62,7 +62,8 @@ impl Log {
     /// Generates a multi-party log: the parties' grants and assets, and `entries` more steps.
     pub fn parties(seed: u64, entries: usize) -> Log {
         let mut rng = Rng(seed);
-        let (joint, epoch_ms) = (rng.chance(80), rng.pick(&[DAY_MS / 2, DAY_MS]));
+        let joint = rng.chance(80);
+        let epoch_ms = rng.pick(&[DAY_MS / 2, DAY_MS]);
         let admins = &ADMINS[..rng.pick(&[1, 2, 3, 3, 3, 4, 5])];
         let mut genesis = Genesis {
             epoch_ms,
@@ -255,7 +256,8 @@ impl Parties {
                     terms.id = format!("{}{}", rng.pick(&["k", "k", "k", "p/"]), rng.below(1000))
                         .parse()
                         .expect("a name");
-                    (terms.valid_from, *notice) = (None, 1 + rng.below(4));
+                    terms.valid_from = None;
+                    *notice = 1 + rng.below(4);
                     *priority = rng.pick(&[*priority, 1, LAST_PRIORITY]);
                     if rng.chance(10) {
                         terms.energy =
@@ -290,7 +292,8 @@ impl Parties {
                 total.consumption.get() - i64::from(self.log.rng.chance(3)),
             );
         }
-        let (allowances, totals) = (allowances.into_values().collect(), self.log.set_totals(totals));
+        let allowances = allowances.into_values().collect();
+        let totals = self.log.set_totals(totals);
         let request = if self.log.rng.chance(70) {
             Action::AllowValues { allowances }
         } else {
@@ -314,7 +317,8 @@ impl Parties {
     /// Advances time to the last millisecond before the end of the epoch or, rarely, the expiry of a pending action, or to the one
     /// after it.
     fn tick(&mut self) {
-        let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
+        let cluster = &mut self.log.cluster;
+        let rng = &mut self.log.rng;
         let expiry = cluster
             .ledger
             .pending_actions()
@@ -341,14 +345,16 @@ impl Parties {
                 .map(|action| cluster.signed(&admin, action.clone()))
                 .collect();
             cluster.apply(Body::Envelopes { envelopes });
-            let (access, now) = (cluster.ledger.access(), cluster.ledger.now());
+            let access = cluster.ledger.access();
+            let now = cluster.ledger.now();
             actions.retain(|action| access.pending(&action.digest(), now).is_some());
         }
     }
 
     /// Picks a signer: usually a key that may sign the action and has not yet done so, otherwise any key.
     fn signer(&mut self, action: &Action) -> SigningKey {
-        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let ledger = &self.log.cluster.ledger;
+        let rng = &mut self.log.rng;
         let pending = ledger.access().pending(&action.digest(), ledger.now());
         let may_sign = |key: &&SigningKey| {
             let probe = Envelope {
@@ -400,7 +406,8 @@ impl Parties {
 
     /// Signs an action that is or was pending, or withdraws a signature of it.
     pub(crate) fn cosign(&mut self) {
-        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let ledger = &self.log.cluster.ledger;
+        let rng = &mut self.log.rng;
         let pending = |action: &Action| ledger.access().pending(&action.digest(), ledger.now());
         let include_closed = rng.chance(10);
         let newest = self
@@ -447,7 +454,8 @@ impl Parties {
 
     /// Generates a confirmation, usually of a proposed contract and with the correct digest of its terms.
     pub(crate) fn confirmation(&mut self) -> Action {
-        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let ledger = &self.log.cluster.ledger;
+        let rng = &mut self.log.rng;
         let any_status = rng.chance(10);
         let all = ledger.assets().flat_map(|asset| ledger.merit_order(&asset.id));
         let proposed: Vec<_> = all
@@ -469,7 +477,8 @@ impl Parties {
 
     /// A change of an existing contract: undated, or dated around the current epoch and the end of its notice.
     fn contract_change(&mut self) -> Action {
-        let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
+        let ledger = &self.log.cluster.ledger;
+        let rng = &mut self.log.rng;
         let all: Vec<_> = ledger
             .assets()
             .flat_map(|asset| ledger.merit_order(&asset.id))
@@ -477,7 +486,8 @@ impl Parties {
         let Some(contract) = one_of(rng, &all).map(|contract| contract.terms.id.clone()) else {
             return self.proposal();
         };
-        let (suspend, activate) = (Change::Suspend, Change::Activate);
+        let suspend = Change::Suspend;
+        let activate = Change::Activate;
         let change = rng.pick(&[
             suspend,
             suspend,
@@ -504,7 +514,8 @@ impl Parties {
             let rule = self.log.rule_change();
             return self.log.generator.to_rules_2(&mut self.log.rng, rule);
         }
-        let (access, rng) = (self.log.cluster.ledger.access(), &mut self.log.rng);
+        let access = self.log.cluster.ledger.access();
+        let rng = &mut self.log.rng;
         let mut contract = self.log.generator.new_contract(rng);
         let operator = public(&key(rng.pick(&OPERATORS)));
         let all = (0..self.assets).map(|number| asset(&format!("a{number}")));
@@ -552,8 +563,10 @@ impl Parties {
 
     /// Generates an admin action or an approval.
     fn access(&mut self) -> Action {
-        let (first_key, second_key) = (self.any_key(), self.any_key());
-        let (access, rng) = (self.log.cluster.ledger.access(), &mut self.log.rng);
+        let first_key = self.any_key();
+        let second_key = self.any_key();
+        let access = self.log.cluster.ledger.access();
+        let rng = &mut self.log.rng;
         match rng.below(20) {
             0..4 => {
                 let grants: Vec<&Grant> = access.grants().iter().collect();
@@ -601,7 +614,8 @@ impl Parties {
     fn under_tight_limits(&mut self, steps: usize) {
         for step in 0..steps {
             if step % 5 == 0 {
-                let (any, rng) = (self.any_key(), &mut self.log.rng);
+                let any = self.any_key();
+                let rng = &mut self.log.rng;
                 let holder = rng.pick(&[any, public(&key(METERING)), public(&key(OPERATORS[0]))]);
                 let usage = self.log.cluster.ledger.usage(&holder);
                 let memory = (

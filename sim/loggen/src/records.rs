@@ -9,7 +9,8 @@ use crate::log::Log;
 
 impl Log {
     pub(crate) fn record(&mut self) -> Action {
-        let (ledger, rng) = (&self.cluster.ledger, &mut self.rng);
+        let ledger = &self.cluster.ledger;
+        let rng = &mut self.rng;
         let asset: AssetId = rng
             .pick(&["a0", "a0", "a0", "a0", "a1", "p/none"])
             .parse()
@@ -17,7 +18,8 @@ impl Log {
         let records = ledger.records(&asset).cloned().unwrap_or_default();
         let epoch = |number| Epoch::new(number).expect("in range");
         let first = records.last_run().map_or(5, |run| run.last.get() + 1);
-        let (content, defect) = (rng.roll().to_be_bytes().to_vec(), rng.below(16));
+        let content = rng.roll().to_be_bytes().to_vec();
+        let defect = rng.below(16);
         if rng.chance(50) {
             let name = if defect == 0 {
                 ""

@@ -9,7 +9,8 @@ use crate::log::Log;
 impl Log {
     /// Usually a replacement, which changes the price, the energy or both. `None` if there is no contract.
     pub(crate) fn version_change(&mut self) -> Option<Action> {
-        let (ledger, rng) = (&self.cluster.ledger, &mut self.rng);
+        let ledger = &self.cluster.ledger;
+        let rng = &mut self.rng;
         let all = ledger.contracts(None, None, rng.maybe(85, |_| Status::Active));
         let ppas: Vec<_> = all
             .take(5)
@@ -17,7 +18,8 @@ impl Log {
             .collect();
         ppas.first()?;
         let ppa = rng.pick(&ppas);
-        let (versions, newest): (Vec<&Terms>, _) = (ppa.versions().collect(), ppa.newest());
+        let versions: Vec<&Terms> = ppa.versions().collect();
+        let newest = ppa.newest();
         let any = rng.pick(&versions).id.clone();
         let valid_from = match rng.below(10) {
             0 => Epoch::default(),

@@ -55,12 +55,13 @@ fn apply_to(
             }
         }
     }
-    match errors.is_empty() {
-        true => Ok(sources
+    if errors.is_empty() {
+        Ok(sources
             .into_iter()
             .map(|(file, source)| (file.to_owned(), source.text()))
-            .collect()),
-        false => Err(format!("{errors}\n{HELP}")),
+            .collect())
+    } else {
+        Err(format!("{errors}\n{HELP}"))
     }
 }
 

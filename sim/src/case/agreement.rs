@@ -106,9 +106,11 @@ impl AroundFault {
         deliveries: &Deliveries,
     ) -> Self {
         let position = |ms: u64| events.partition_point(|event| event.at_ms < ms);
-        let (start, end) = (position(span.lasts.start), position(span.lasts.end));
+        let start = position(span.lasts.start);
+        let end = position(span.lasts.end);
         let during = blocks_after(&events[..end]);
-        let (mut after, mut after_ms) = (during.clone(), span.lasts.end);
+        let mut after = during.clone();
+        let mut after_ms = span.lasts.end;
         let mut seen_until_ms = after_ms;
         let mut later = events[end..].chunk_by(|a, b| a.at_ms == b.at_ms);
         let compared = during.iter().filter(|(node, _)| !left_out.contains(node));
@@ -162,7 +164,8 @@ fn update(blocks: &mut Blocks, event: &Event) {
     let newest = blocks.entry(node).or_default();
     match &event.what {
         EventKind::NewestBlock { index, digest, .. } => {
-            (newest.block, newest.digest) = (Some(*index), Some(digest.clone()));
+            newest.block = Some(*index);
+            newest.digest = Some(digest.clone());
         }
         // A new process has no blocks until it has read its disk.
         EventKind::Up => {

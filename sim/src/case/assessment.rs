@@ -75,7 +75,8 @@ impl<'a> Assessment<'a> {
     /// Assesses a scenario, which passes if its expectations are met. These may include a violation.
     pub(crate) fn new(case: &RunSpec, run: &'a RunReport) -> Self {
         let report = &run.report;
-        let (guarantees, expectations) = (Guarantees::of(report), case.verdicts(report));
+        let guarantees = Guarantees::of(report);
+        let expectations = case.verdicts(report);
         let unreached = case.steps.iter();
         let unreached = unreached.filter(|(at_ms, fault)| *at_ms > report.end_ms() && !fault.is_ending());
         let unreached = unreached.map(|(at_ms, fault)| (*at_ms, fault, "the run ended before it"));
@@ -251,7 +252,9 @@ impl<'a> Assessment<'a> {
 
 /// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there are none.
 fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
-    let (mut all, mut met, mut unchecked) = (0, 0, 0);
+    let mut all = 0;
+    let mut met = 0;
+    let mut unchecked = 0;
     for verdict in verdicts.filter(|verdict| **verdict != Verdict::OnlySimulated) {
         all += 1;
         met += u64::from(verdict.is_met());
@@ -266,7 +269,8 @@ fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
 }
 
 fn verdict_json(what: &str, verdict: &Verdict) -> Value {
-    let (met, detail) = (verdict.is_met(), verdict.detail());
+    let met = verdict.is_met();
+    let detail = verdict.detail();
     json!({
         "what": what, "status": verdict.status(), "met": met, "cause": verdict.cause(),
         "evidence": met.then_some(&detail), "why": (!met).then_some(&detail),

@@ -18,7 +18,8 @@ impl RunSpec {
         if !is_eligible || rng.chance(PerMillion::percent(50)) {
             return self;
         }
-        let (forger, what) = (rng.within(1..=self.nodes), *rng.pick(Misbehaviour::FORGERIES));
+        let forger = rng.within(1..=self.nodes);
+        let what = *rng.pick(Misbehaviour::FORGERIES);
         self.corrupt.insert(forger, ByzantineConfig { from: 0, what });
         let victim = (forger + rng.below(self.nodes - 1)) % self.nodes + 1;
         // The first attempt precedes the generated faults, which often spoil the second.

@@ -31,7 +31,8 @@ impl RunSpec {
             return self;
         }
         let rng = &mut Rng::fork(self.seed, "frozen cuts");
-        let (keeps_all, lasting) = (rng.chance(KEEPS_ALL), self.lastingly_faulty_node());
+        let keeps_all = rng.chance(KEEPS_ALL);
+        let lasting = self.lastingly_faulty_node();
         let faulty = (!keeps_all).then(|| lasting.unwrap_or_else(|| rng.within(1..=self.nodes)));
         let mut first_steps = faulty.map_or(Vec::new(), |node| self.end_faults_except_of(node));
         for (at_ms, fault) in &mut self.steps {

@@ -123,9 +123,10 @@ impl RunSpec {
     /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four, six or seven.
     pub(crate) fn founders(seed: u64) -> u64 {
         let rng = &mut Rng::fork(seed, "founders");
-        match rng.chance(PerMillion::percent(60)) {
-            true => 5,
-            false => *rng.pick(&[3, 3, 4, 6, 7]),
+        if rng.chance(PerMillion::percent(60)) {
+            5
+        } else {
+            *rng.pick(&[3, 3, 4, 6, 7])
         }
     }
 
@@ -156,7 +157,8 @@ impl RunSpec {
         };
         let mut corrupt = BTreeMap::new();
         while corrupt.len() < byzantine_count {
-            let (node, from) = (rng.within(1..=nodes), rng.within(20..=200));
+            let node = rng.within(1..=nodes);
+            let from = rng.within(20..=200);
             let what = *rng.pick(&[
                 Misbehaviour::Books,
                 Misbehaviour::Seals,
@@ -323,9 +325,10 @@ impl RunSpec {
 
     /// Like [`RunSpec::judge`], with the evidence.
     pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
-        let implicit = match self.expect.iter().any(|expect| expect.broken().is_some()) {
-            false => "every promise holds",
-            true => "every other promise holds",
+        let implicit = if self.expect.iter().any(|expect| expect.broken().is_some()) {
+            "every other promise holds"
+        } else {
+            "every promise holds"
         };
         let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
         let explicit = self.expect.iter();

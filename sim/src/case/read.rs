@@ -399,9 +399,10 @@ fn parse(
     let known = |node: u64| (1..=nodes).contains(&node) || joiners.contains(&node);
     let mut programs = Vec::new();
     for table in &raw.programs {
-        let program = match parties {
-            true => Err("a program needs a development cluster; remove `parties`".to_owned()),
-            false => table.get_ref().read(Path::new(file), &programs, known),
+        let program = if parties {
+            Err("a program needs a development cluster; remove `parties`".to_owned())
+        } else {
+            table.get_ref().read(Path::new(file), &programs, known)
         };
         let program = program.map_err(|what| error_at(table.span().start, what))?;
         if program.start_ms >= Some(duration_ms) {

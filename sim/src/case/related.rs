@@ -156,7 +156,8 @@ impl<'a> Named<'a> {
 
 /// The latest events up to a violation that concern it, in chronological order.
 pub(crate) fn events(timeline: &Timeline, violation: &Violation) -> Vec<Line> {
-    let (named, quiet_ms) = (Named::in_message(&violation.what), timeline.quiet_ms());
+    let named = Named::in_message(&violation.what);
+    let quiet_ms = timeline.quiet_ms();
     let mut selected = [0; 3];
     let is_selected = |event: &&Event| {
         // The steps that heal all faults are represented by the start of the final checks.

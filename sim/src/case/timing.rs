@@ -66,7 +66,8 @@ impl OwnTiming {
         let grace = |ms: u64, local_ms: u64, wide_area_ms: u64| {
             (ms.saturating_sub(local_ms) * WIDE_AREA_GRACE_MS).div_ceil(wide_area_ms - local_ms)
         };
-        let (own, local) = (self.0, Timing::default());
+        let own = self.0;
+        let local = Timing::default();
         let of_heartbeat = grace(own.heartbeat_ms, local.heartbeat_ms, WIDE_AREA_MS.0);
         of_heartbeat.max(grace(own.election_max_ms, local.election_max_ms, WIDE_AREA_MS.1))
     }
@@ -169,9 +170,12 @@ impl ClusterFile {
         let ignored = table
             .iter()
             .filter(|(key, _)| !matches!(key.as_str(), "network" | "timing" | "node"));
-        let ignored = ignored.map(|(key, value)| match value.is_table() {
-            true => format!("[{key}]"),
-            false => key.clone(),
+        let ignored = ignored.map(|(key, value)| {
+            if value.is_table() {
+                format!("[{key}]")
+            } else {
+                key.clone()
+            }
         });
         Ok(ClusterFile {
             timing: OwnTiming::new(cluster.timing).map_err(|what| invalid(format!("{name}: {what}")))?,
@@ -183,12 +187,13 @@ impl ClusterFile {
 
     /// A sentence that says which settings a run uses, and which it ignores.
     pub(crate) fn note(&self, uses_nodes: bool) -> String {
-        let (used, of_nodes) = match uses_nodes {
-            true => (
+        let (used, of_nodes) = if uses_nodes {
+            (
                 "network, [timing] and the number of nodes",
                 "the nodes' addresses and keys",
-            ),
-            false => ("network and [timing]", "[[node]]"),
+            )
+        } else {
+            ("network and [timing]", "[[node]]")
         };
         let ignored = list(self.ignored.iter().map(String::as_str).chain([of_nodes]));
         format!(

@@ -23,7 +23,9 @@ pub(crate) struct Uncertified {
 impl Uncertified {
     /// Returns `None` if certificates kept up during `lasts`.
     pub(crate) fn during(events: &[Event], lasts: &Range<u64>) -> Option<Self> {
-        let (mut certified, mut topology, mut blocks) = (0, None, Vec::new());
+        let mut certified = 0;
+        let mut topology = None;
+        let mut blocks = Vec::new();
         for event in events.iter().take_while(|event| event.at_ms < lasts.end) {
             match &event.what {
                 EventKind::Certified(index, _) => certified = certified.max(*index),
@@ -37,7 +39,8 @@ impl Uncertified {
             }
         }
         blocks.retain(|(_, index, _)| *index > certified);
-        let (&(first_ms, ..), &(_, newest, _)) = (blocks.first()?, blocks.last()?);
+        let &(first_ms, ..) = blocks.first()?;
+        let &(_, newest, _) = blocks.last()?;
         let why = topology.and_then(lack_of_signers);
         let covers_all =
             |event: &&Event| matches!(event.what, EventKind::Certified(index, _) if index >= newest);
@@ -53,7 +56,8 @@ impl Uncertified {
 fn lack_of_signers(topology: &Topology) -> Option<String> {
     topology.voters.iter().find_map(|voters| {
         let reached = |leader: &u64| voters.iter().filter(|node| topology.reaches(*leader, **node)).count();
-        let (all, most) = (voters.len(), voters.iter().map(reached).max()?);
+        let all = voters.len();
+let most = voters.iter().map(reached).max()?;
         let needed = quorum(all);
         (most < needed).then(|| {
             format!("a certificate needs the signatures of {needed} of the {all} voters, but only {most} could work together")

@@ -109,7 +109,8 @@ impl Drop for SharedMemory {
 
 /// Writes an offset file atomically, so that a reader sees either the old offset or the new one.
 fn set(file: &Path, ahead_ms: i64) -> io::Result<()> {
-    let (sign, ms) = (if ahead_ms < 0 { '-' } else { '+' }, ahead_ms.unsigned_abs());
+    let sign = if ahead_ms < 0 { '-' } else { '+' };
+    let ms = ahead_ms.unsigned_abs();
     let new = file.with_extension("new");
     fs::write(&new, format!("{sign}{}.{:03}\n", ms / 1_000, ms % 1_000))?;
     fs::rename(new, file)

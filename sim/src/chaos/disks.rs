@@ -100,7 +100,8 @@ pub(super) async fn restore(layout: &Layout, id: u64) -> io::Result<()> {
 pub(super) fn fill(layout: &Layout, id: u64) -> io::Result<()> {
     let ballast = layout.disk(id).join(BALLAST);
     let ballast = OpenOptions::new().create(true).append(true).open(ballast)?;
-    let (mut allocated, mut chunk) = (ballast.metadata()?.len(), IMAGE_BYTES);
+    let mut allocated = ballast.metadata()?.len();
+    let mut chunk = IMAGE_BYTES;
     while chunk >= PAGE_BYTES {
         match platform::allocate(&ballast, allocated, chunk) {
             Ok(()) => allocated += chunk,

@@ -92,7 +92,8 @@ impl LogCollector {
 /// Hard-links every segment of a disk's log into [`KEPT`]. Errors (the disk has no power, a file was just deleted) are ignored: the next
 /// call tries again, and the checkers notice a segment that is still missing at the end.
 fn link_segments(disk: &Path) {
-    let (log, kept) = (disk.join(LOG), disk.join(KEPT).join(LOG));
+    let log = disk.join(LOG);
+    let kept = disk.join(KEPT).join(LOG);
     let Ok(names) = fs::read_dir(&log) else { return };
     if fs::create_dir_all(&kept).is_err() {
         return;
@@ -100,7 +101,8 @@ fn link_segments(disk: &Path) {
     let inode = |path: &Path| fs::metadata(path).map(|file| file.ino()).ok();
     let mut linked_any = false;
     for name in names.flatten().map(|entry| entry.file_name()) {
-        let (segment, link) = (log.join(&name), kept.join(&name));
+        let segment = log.join(&name);
+        let link = kept.join(&name);
         if segment.extension().is_none_or(|kind| kind != "wal") || inode(&segment) == inode(&link) {
             continue;
         }

@@ -29,7 +29,8 @@ impl Namespaces {
             run: std::process::id(),
             cuts: Arc::default(),
         };
-        let (bridge, table) = (namespaces.bridge(), namespaces.table());
+        let bridge = namespaces.bridge();
+        let table = namespaces.table();
         cleanup.run(&["ip", "link", "del", &bridge]);
         run(&["ip", "link", "add", &bridge, "type", "bridge"]).await?;
         run(&[
@@ -54,7 +55,8 @@ impl Namespaces {
         }
 
         for &id in ids {
-            let (name, port) = (namespaces.name(id), namespaces.port(id));
+            let name = namespaces.name(id);
+            let port = namespaces.port(id);
             cleanup.run(&["ip", "netns", "del", &name]);
             run(&["ip", "netns", "add", &name]).await?;
             // A deleted namespace takes a moment to release its end of the veth pair, so delete the pair explicitly.

@@ -104,7 +104,8 @@ impl Client<'_> {
 
     /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an error.
     async fn attempt(&mut self, what: &str, action: &str, body: &Value) -> Result<Option<Value>, String> {
-        let (key, asked_ms) = (format!("{}-{what}", self.name), self.time.now_ms());
+        let key = format!("{}-{what}", self.name);
+        let asked_ms = self.time.now_ms();
         let replacement = self.cluster.replacement(self.nodes[0]);
         let node = replacement.map_or(self.nodes[0], |(node, _)| node);
         let deadline = Duration::from_millis(TIMEOUT_MS);
@@ -113,7 +114,8 @@ impl Client<'_> {
         let response = self.http.call(node, action, nonce, body, deadline).await;
         if let (Some(position), Ok(response)) = (recorded, &response) {
             let order = &mut self.cluster.services.lock().orders[position];
-            (order.outcome, order.index) = (outcome_of(response), response.body["index"].as_u64());
+            order.outcome = outcome_of(response);
+            order.index = response.body["index"].as_u64();
         }
         let (outcome, result) = match response {
             Err(_) => (AttemptResult::NoResponse, Ok(None)),
@@ -290,10 +292,13 @@ async fn tick(mut operator: Client<'_>) -> Result<(), String> {
 
 /// Reports each quarter-hour after its end. Each attempt carries all values that are not acknowledged yet.
 async fn report(mut client: Client<'_>, member: usize, shared: &Shared) -> Result<(), String> {
-    let (clock, mut cleared_until) = (client.clock, shared.cleared_until.subscribe());
-    let (mut next, end) = (clock.epochs().start, clock.epochs().end);
+    let clock = client.clock;
+    let mut cleared_until = shared.cleared_until.subscribe();
+    let mut next = clock.epochs().start;
+    let end = clock.epochs().end;
     // `queue` holds the values of the epochs `next..queued`.
-    let (mut queue, mut queued) = (Vec::new(), next);
+    let mut queue = Vec::new();
+    let mut queued = next;
     while next < end {
         if queue.is_empty() {
             client.sleep_until_soon_after(clock.start_ms(next + 1)).await;
@@ -362,10 +367,8 @@ async fn bid(
 
 /// At each epoch's start, clears the study's auction and books its firm deliveries and the totals that belong to no member.
 async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared) -> Result<(), String> {
-    let (clock, has_auction) = (
-        pool[0].clock,
-        scenario.replay.has_auction() && scenario.market.is_none(),
-    );
+    let clock = pool[0].clock;
+    let has_auction = scenario.replay.has_auction() && scenario.market.is_none();
     if !has_auction {
         shared.cleared_until.send_replace(clock.epochs().end);
     }
@@ -386,7 +389,8 @@ async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared
         }
         let deliveries = shared.replay.borrow().firm_deliveries(epoch);
         // The other connections start with the node that has just worked.
-        let (deliveries, nodes) = (&deliveries, pool[0].nodes.clone());
+        let deliveries = &deliveries;
+        let nodes = pool[0].nodes.clone();
         let deliver = pool.iter_mut().enumerate().map(|(first, client)| {
             client.nodes.clone_from(&nodes);
             async move {

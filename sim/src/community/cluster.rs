@@ -49,7 +49,8 @@ impl Cluster {
 
     /// Clients abandon a removed node at once, and a faulty one when the simulated hours end.
     pub(super) fn update(&self, world: &World) {
-        let (now, mut faulty) = (world.now_ms(), self.faulty.borrow_mut());
+        let now = world.now_ms();
+        let mut faulty = self.faulty.borrow_mut();
         faulty.extend(world.damaged_nodes());
         let given_up = faulty.iter().filter(|_| now >= world.quiet_from_ms());
         for node in self.roster.lock().left.iter().chain(given_up) {

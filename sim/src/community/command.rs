@@ -61,9 +61,10 @@ pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 
 /// Removes a file if it exists.
 pub(super) fn remove(path: &Path) -> io::Result<()> {
-    match path.exists() {
-        true => std::fs::remove_file(path).map_err(|e| write_error(path, &e)),
-        false => Ok(()),
+    if path.exists() {
+        std::fs::remove_file(path).map_err(|e| write_error(path, &e))
+    } else {
+        Ok(())
     }
 }
 
@@ -82,7 +83,8 @@ pub(crate) fn execute_with(
     output: &Output,
 ) -> io::Result<bool> {
     let scenario = load_with(file, options.overrides, settings).map_err(io::Error::other)?;
-    let (case, json) = (&scenario.case, output.args.json);
+    let case = &scenario.case;
+    let json = output.args.json;
     let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
     let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
     let names = tables::FILES.map(|(name, _)| name);
@@ -117,9 +119,10 @@ pub(crate) fn execute_with(
     let assessment = Assessment::new(case, &run);
     let ok = assessment.ok;
     if json {
-        let mut object = match output.is_replay {
-            true => json!(run),
-            false => json!({"file": name.display().to_string(), "title": case.title, "report": run}),
+        let mut object = if output.is_replay {
+            json!(run)
+        } else {
+            json!({"file": name.display().to_string(), "title": case.title, "report": run})
         };
         object["unmet"] = json!(case.unmet(report));
         object["inconclusive"] = json!(case.inconclusive(report));

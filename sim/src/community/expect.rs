@@ -74,7 +74,8 @@ fn translate(sentence: &str, clock: &Clock) -> Result<Option<String>, String> {
     }
     if let Some((start, window)) = sentence.split_once(" between ") {
         let (from, until) = read_window(window)?;
-        let (from, until) = (duration(clock.at(from)?), duration(clock.at(until)?));
+        let from = duration(clock.at(from)?);
+        let until = duration(clock.at(until)?);
         return Ok(Some(format!("{start} between {from} and {until}")));
     }
     let Some((start, time)) = sentence.split_once(" at ") else {
@@ -127,10 +128,8 @@ fn read_bill(text: &str, scenario: &Scenario) -> Result<(Quantity, RangeInclusiv
     let (name, amount) = text
         .rsplit_once(" is ")
         .ok_or("expected `bill of MEMBER is AMOUNT`")?;
-    let (member, currency) = (
-        find_member(name, scenario)?,
-        &scenario.replay.community().currency,
-    );
+    let member = find_member(name, scenario)?;
+    let currency = &scenario.replay.community().currency;
     let (amount, allowed) = read_relation(amount);
     let number = amount.strip_suffix(currency).unwrap_or(amount).trim_end();
     let (millionths, places) = read_money(number).ok_or_else(|| {
@@ -152,12 +151,13 @@ fn read_delivery(text: &str, scenario: &Scenario) -> Result<(Quantity, RangeIncl
         .filter(|index| names[*index] == parties)
         .collect();
     if agreements.is_empty() {
-        return Err(match names.is_empty() {
-            true => "the community has no `ppa` that delivers energy".to_owned(),
-            false => format!(
+        return Err(if names.is_empty() {
+            "the community has no `ppa` that delivers energy".to_owned()
+        } else {
+            format!(
                 "no `ppa` delivers from {parties}; expected one of {}",
                 format_names(names.iter())
-            ),
+            )
         });
     }
     let (amount, epochs) = match rest.split_once(" between ") {

@@ -87,11 +87,14 @@ impl Chart {
     /// Lays out the legend's entries: the lines, and then the faults. Returns each one's `x`, and its distance below the first row.
     fn legend(&self, width: f64) -> Vec<(f64, f64)> {
         let names = self.lines.iter().map(|line| line.name.as_str());
-        let (mut x, mut y, mut places) = (LEFT, 0.0, Vec::new());
+        let mut x = LEFT;
+        let mut y = 0.0;
+        let mut places = Vec::new();
         for name in names.chain(self.faults.first().map(|_| "fault")) {
             let length = 40.0 + 6.5 * name.chars().count() as f64;
             if x > LEFT && x + length > width {
-                (x, y) = (LEFT, y + LEGEND_ROW);
+                x = LEFT;
+                y += LEGEND_ROW;
             }
             places.push((x, y));
             x += length;
@@ -109,10 +112,15 @@ impl Chart {
         let step = step(top - bottom) as f64;
         let lowest = (bottom * 100.0 / step).floor() as i32;
         let steps = (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5);
-        let (right, ceiling, floor) = (width - RIGHT, TOP + extra_height, HEIGHT + extra_height - BOTTOM);
-        let x = |value: f64| match last > first {
-            true => LEFT + 8.0 + (value - first) / (last - first) * (right - LEFT - 16.0),
-            false => (LEFT + right) / 2.0,
+        let right = width - RIGHT;
+        let ceiling = TOP + extra_height;
+        let floor = HEIGHT + extra_height - BOTTOM;
+        let x = |value: f64| {
+            if last > first {
+                LEFT + 8.0 + (value - first) / (last - first) * (right - LEFT - 16.0)
+            } else {
+                (LEFT + right) / 2.0
+            }
         };
         let y = |value: f64| {
             floor
@@ -178,7 +186,10 @@ impl Chart {
             ));
             out.push(text(legend_x + 27.0, 36.0 + below, "start", &line.name));
             for (at, [min, mean, max]) in line.points.iter().filter(|_| line.points.len() <= 16) {
-                let (x, min, mean, max) = (x(*at), y(*min), y(*mean), y(*max));
+                let x = x(*at);
+                let min = y(*min);
+                let mean = y(*mean);
+                let max = y(*max);
                 out.push(format!(
                     "<path d=\"M{x:.1} {min:.1}V{max:.1}\" stroke=\"{colour}\"/><circle cx=\"{x:.1}\" cy=\"{mean:.1}\" r=\"3\" fill=\"{colour}\"/>"
                 ));

@@ -84,15 +84,15 @@ impl Scenario {
 
     /// Returns the virtual time until which a run is undisturbed.
     fn first_fault_ms(&self) -> u64 {
-        match self.case.rough || !self.case.corrupt.is_empty() {
-            true => 0,
-            false => self
-                .case
+        if self.case.rough || !self.case.corrupt.is_empty() {
+            0
+        } else {
+            self.case
                 .steps
                 .iter()
                 .map(|(at_ms, _)| *at_ms)
                 .min()
-                .unwrap_or(u64::MAX),
+                .unwrap_or(u64::MAX)
         }
     }
 

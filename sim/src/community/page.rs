@@ -22,7 +22,8 @@ const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and see
     that the market realised of the largest gains from trade that the meter values and tariffs allow. An auction without trade has no price.";
 
 pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) -> String {
-    let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
+    let clock = &scenario.clock;
+    let epochs = scenario.clock.epochs();
     let label_suffix = match epochs.end - epochs.start {
         ..=16 => "",
         17..=100 => ":00",
@@ -67,9 +68,10 @@ fn faults(scenario: &Scenario, report: &Report) -> Vec<Range<f64>> {
 }
 
 fn section(costs: &Costs, faults: &[Range<f64>]) -> String {
-    let auction = match costs.has_auction {
-        true => " Bids that miss the gate are left out, and no correction brings them back.",
-        false => "",
+    let auction = if costs.has_auction {
+        " Bids that miss the gate are left out, and no correction brings them back."
+    } else {
+        ""
     };
     let market = costs
         .market
@@ -157,9 +159,10 @@ fn table(costs: &Costs) -> String {
             escaped(&group[0].0)
         );
     }
-    let meaning = match costs.is_repeatable() {
-        true => "billed too little (−) or too much (+)",
-        false => "difference between two unrepeatable runs",
+    let meaning = if costs.is_repeatable() {
+        "billed too little (−) or too much (+)"
+    } else {
+        "difference between two unrepeatable runs"
     };
     out += &format!(
         "<th colspan=\"{}\" class=\"group\">{meaning}, {}</th></tr>\n<tr>",

@@ -12,7 +12,8 @@ fn choose(patterns: &[String], scenario: &Scenario) -> Result<BTreeSet<usize>, S
     if patterns.is_empty() {
         return Err("`member` is empty; expected names, or \"*\" for all members".to_owned());
     }
-    let (community, mut chosen) = (scenario.replay.community(), BTreeSet::new());
+    let community = scenario.replay.community();
+    let mut chosen = BTreeSet::new();
     for pattern in patterns {
         let matching = community.members_matching(pattern);
         if matching.is_empty() {
@@ -34,7 +35,8 @@ pub(super) fn add(
     is_node: impl Fn(u64) -> bool,
 ) -> Result<(), String> {
     let last_epoch = scenario.clock.epochs().end - 1;
-    let (mut members, mut variables) = (Vec::new(), vec![("GRIDSEAL_LAST_EPOCH", last_epoch.to_string())]);
+    let mut members = Vec::new();
+    let mut variables = vec![("GRIDSEAL_LAST_EPOCH", last_epoch.to_string())];
     if scenario.market.is_some() {
         variables.push(("GRIDSEAL_MARKET", market::ID.to_owned()));
     }

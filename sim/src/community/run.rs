@@ -104,7 +104,8 @@ pub(super) fn run(
     report.checked("books", same_books.count() as u64, same);
     report.ok = report.violations.is_empty();
     if let Ok(costs) = &costs {
-        let (at_ms, who) = (report.end_ms(), Origin::World);
+        let at_ms = report.end_ms();
+        let who = Origin::World;
         let quantities = scenario.quantities.iter();
         let measured = quantities
             .filter_map(|(sentence, quantity)| quantity.measure(sentence, scenario, &epochs, costs));
@@ -144,7 +145,8 @@ fn run_fault_free(
     if scenario.case.has_programs() {
         server::errln!("Running the scenario again without faults, for comparison");
     }
-    let (shared, mut epochs) = (Rc::new(Shared::new(scenario)), None);
+    let shared = Rc::new(Shared::new(scenario));
+    let mut epochs = None;
     let run = || simulate(scenario, &shared, &mut epochs);
     let own = history_file::suspended(|| OutputArgs::with_json(output.json).record(scenario.case.seed, run))?;
     let report = &mut faulty.report;
@@ -210,18 +212,24 @@ fn simulate(
     shared: &Rc<Shared>,
     epochs: &mut Option<Vec<SealedEpoch>>,
 ) -> io::Result<RunReport> {
-    let (case, clock) = (&scenario.case, &scenario.clock);
-    let (view, origin_ms) = (cluster::Shared::default(), clock.origin_ms().unwrap_or(0));
+    let case = &scenario.case;
+    let clock = &scenario.clock;
+    let view = cluster::Shared::default();
+    let origin_ms = clock.origin_ms().unwrap_or(0);
     let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
-    let (plan, roster) = (case.plan(), Arc::clone(&shared.cluster.roster));
+    let plan = case.plan();
+    let roster = Arc::clone(&shared.cluster.roster);
     let mut observer = Observer::new(plan.damaged(), corrupt_ledgers(case), Arc::clone(&view), roster);
     for (node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
         observer.watch.distrust_signer(*node);
     }
     observer.origin_ms = origin_ms;
     observer.dishonest = case.corrupt.keys().copied().collect();
-    let (leader_view, client_state) = (Arc::clone(&view), (Rc::new(scenario.clone()), Rc::clone(shared)));
-    let (change_view, key_setup, cluster_id) = (Arc::clone(&view), setup.clone(), setup.id());
+    let leader_view = Arc::clone(&view);
+    let client_state = (Rc::new(scenario.clone()), Rc::clone(shared));
+    let change_view = Arc::clone(&view);
+    let key_setup = setup.clone();
+    let cluster_id = setup.id();
     let mut world = World::new(Setup {
         seed: case.seed,
         nodes: case.nodes,
@@ -320,7 +328,8 @@ fn simulate(
         world.step()?;
     }
     world.miss_armed();
-    let (mut run, at_ms) = (RunReport::from(Report::new(case.seed, &world)), world.now_ms());
+    let mut run = RunReport::from(Report::new(case.seed, &world));
+    let at_ms = world.now_ms();
     run.add_programs(programs.finish(at_ms));
     run.deliveries = std::mem::take(&mut observer.deliveries);
     for ppa in &mut run.deliveries.ppas {
@@ -338,10 +347,13 @@ fn simulate(
             .watch
             .set_services(shared.cluster.services.lock().clone());
         let (conclusion, examined) = observer.conclude_with_evidence(at_ms, &history, epochs.is_some());
-        (violations, report.reached, evidence) = (conclusion.violations, conclusion.reached, examined);
+        violations = conclusion.violations;
+        report.reached = conclusion.reached;
+        evidence = examined;
     } else {
         violations = [observer.watch.violations(), &checkers::check(&history)].concat();
-        (report.reached, evidence) = (observer.watch.reached(), observer.evidence());
+        report.reached = observer.watch.reached();
+        evidence = observer.evidence();
     }
     for node in &shared.cluster.roster.lock().left {
         evidence.leave_out(*node, "it is not a member at the end", &["agreement", "liveness"]);

@@ -54,7 +54,8 @@ impl RunningSites {
 
     /// Applies the decisions whose deadline has passed.
     pub(super) fn advance(&self, now_ms: u64) {
-        let (clock, mut sites) = (&self.scenario.clock, self.sites.borrow_mut());
+        let clock = &self.scenario.clock;
+        let mut sites = self.sites.borrow_mut();
         while sites.epoch() < clock.epochs().end
             && now_ms > clock.start_ms(sites.epoch()) + clock.decision_ms()
         {
@@ -89,11 +90,9 @@ impl RunningSites {
     }
 
     fn read(&self, members: &[usize], from: u64, now_ms: u64) -> Value {
-        let (clock, sites, replay) = (
-            &self.scenario.clock,
-            self.sites.borrow(),
-            self.shared.replay.borrow(),
-        );
+        let clock = &self.scenario.clock;
+        let sites = self.sites.borrow();
+        let replay = self.shared.replay.borrow();
         let has_ended = |epoch: &u64| clock.start_ms(epoch + 1) <= now_ms;
         let ended = Vec::from_iter((from.max(clock.epochs().start)..sites.epoch()).filter(has_ended));
         let site = |&member: &usize| {

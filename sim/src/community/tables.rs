@@ -60,9 +60,10 @@ pub(super) fn minutes(seconds: u64) -> String {
 
 /// Marks a formatted difference with its sign.
 pub(super) fn signed(number: String) -> String {
-    match number.starts_with('-') || number.bytes().all(|byte| b"0.".contains(&byte)) {
-        true => number,
-        false => format!("+{number}"),
+    if number.starts_with('-') || number.bytes().all(|byte| b"0.".contains(&byte)) {
+        number
+    } else {
+        format!("+{number}")
     }
 }
 
@@ -87,7 +88,8 @@ pub(super) fn setting(scenario: &Scenario) -> String {
 
 /// Returns a few sentences that summarize who paid what.
 pub(super) fn summary(costs: &Costs) -> Vec<String> {
-    let (members, currency) = (&costs.members, &costs.currency);
+    let members = &costs.members;
+    let currency = &costs.currency;
     let total = |amount_of: &dyn Fn(&MemberCosts) -> i64| {
         let count = members.iter().filter(|member| amount_of(member) != 0).count();
         (
@@ -199,9 +201,10 @@ fn unserved_summary(costs: &Costs) -> Vec<String> {
 }
 
 fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
-    let lost = match costs.is_repeatable() {
-        true => format!("{} lost all trade and ", totals.missed_auctions),
-        false => String::new(),
+    let lost = if costs.is_repeatable() {
+        format!("{} lost all trade and ", totals.missed_auctions)
+    } else {
+        String::new()
     };
     let mut lines = vec![
         format!(
@@ -221,14 +224,15 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
     let idle = |name| format!("The program of {name:?} placed no order, even without faults.");
     lines.extend(costs.idle_agents.iter().map(idle));
     // The study and the ledger round different amounts, which can add two millionths in each quarter-hour.
-    lines.extend(totals.difference_from_study.map(|difference| match difference <= 2 * costs.quarters.len() as u64 {
-        true => "The fault-free bills agree with the study's.".to_owned(),
-        false => format!(
+    lines.extend(totals.difference_from_study.map(|difference| if difference <= 2 * costs.quarters.len() as u64 {
+"The fault-free bills agree with the study's.".to_owned()
+} else {
+format!(
             "The fault-free bills differ from the study's by up to {} {}, because the cluster settles imbalance differently.",
             exact(difference.cast_signed()),
             costs.currency
-        ),
-    }));
+        )
+}));
     lines
 }
 
@@ -305,7 +309,8 @@ pub(super) fn columns(costs: &Costs) -> Vec<Column> {
         (group.to_owned(), name, costs.members.iter().map(cell).collect())
     };
     let money = |amount| money(amount, &costs.currency);
-    let (bill, wait) = (format!("bill, {}", costs.currency), "certificate, min");
+    let bill = format!("bill, {}", costs.currency);
+    let wait = "certificate, min";
     let mut columns = vec![
         column("", "member", &|m| match m.agent {
             Some(true) => format!("{} (agent)", m.name),
@@ -512,7 +517,8 @@ fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
 fn batteries_csv(costs: &Costs) -> io::Result<Vec<u8>> {
     csv(participations(costs).flat_map(|(key, member, part)| {
         member.battery_names.iter().enumerate().map(move |(n, name)| {
-            let (mut row, step) = (key.clone(), part.batteries.map(|steps| steps[n]));
+            let mut row = key.clone();
+            let step = part.batteries.map(|steps| steps[n]);
             row.push(cell("battery", study::spreadsheet_text(name)));
             row.extend(cells(
                 "wanted_wh",

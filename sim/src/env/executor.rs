@@ -106,7 +106,8 @@ impl Tasks {
     /// At each yield, the runtime polls its ready tasks and fires the expired timers. This future waits for nothing else, so the
     /// runtime is never idle, and never advances the clock by itself.
     async fn turn(&mut self, elapsed: Duration) -> Turn {
-        let (polls_before, mut local_polls) = (self.metrics.worker_poll_count(0), 0);
+        let polls_before = self.metrics.worker_poll_count(0);
+        let mut local_polls = 0;
         tokio::time::advance(elapsed).await;
         loop {
             let polls = self.metrics.worker_poll_count(0) - polls_before + local_polls;

@@ -102,7 +102,8 @@ impl Arguments {
     /// Runs one topology from a file in `drafts`, and keeps its scenario if it fails.
     fn run_one(&self, template: &Template, topology: Topology, drafts: &Path) -> io::Result<Run> {
         let name = file_name(&topology);
-        let (draft, mut case) = (drafts.join(&name), template.scenario(&topology));
+        let draft = drafts.join(&name);
+        let mut case = template.scenario(&topology);
         std::fs::write(&draft, case.to_toml()).map_err(|error| write_error(&draft, &error))?;
         let mut arguments = vec![OsString::from("replay"), draft.into()];
         arguments.extend(self.plant.iter().flat_map(|bug| ["--plant".into(), bug.into()]));
@@ -155,7 +156,8 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     template.case().print_source_notes();
     template.case().programs.iter().for_each(crate::program::announce);
     let drafts = tempfile::Builder::new().prefix("gridseal-exhaust-").tempdir()?;
-    let (total, counts) = (topologies.len(), Mutex::new((0, 0)));
+    let total = topologies.len();
+    let counts = Mutex::new((0, 0));
     let show = |(done, failed): (usize, usize)| eprint!("\r{done} of {total} topologies, {failed} failed ");
     show((0, 0));
     let runs = child::each(topologies, usize::try_from(args.jobs).unwrap_or(1), |topology| {
@@ -170,9 +172,10 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
         template: &template,
         runs: runs?,
     };
-    match args.json {
-        true => outln!("{}", summary.to_json()),
-        false => outln!("{summary}"),
+    if args.json {
+        outln!("{}", summary.to_json());
+    } else {
+        outln!("{summary}");
     }
     if let Some(path) = &args.html {
         std::fs::write(path, page::render(&summary)).map_err(|error| write_error(path, &error))?;

@@ -39,11 +39,9 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
         format!("<tr><th>{label}</th><td>{writes}</td><td>{certificates}</td></tr>")
     });
     let failures = summary.failures().map(|(topology, why, file)| {
-        let (name, why, file) = (
-            topology.name(),
-            escaped(why),
-            escaped(&file.display().to_string()),
-        );
+        let name = topology.name();
+        let why = escaped(why);
+        let file = escaped(&file.display().to_string());
         format!("<li><a href=\"#{name}\">{name}</a>: {why} <code>{file}</code></li>")
     });
     let has_refusals = summary.runs.iter().any(|run| !run.topology.refused.is_empty());
@@ -139,10 +137,12 @@ fn graph(topology: &Topology, leader: Option<u64>) -> String {
         (SIZE / 2.0 + RING * angle.sin(), SIZE / 2.0 - RING * angle.cos())
     };
     let line = |from: u64, to: u64, attributes: &str| {
-        let ((x1, y1), (x2, y2)) = (place(from), place(to));
+        let (x1, y1) = place(from);
+        let (x2, y2) = place(to);
         // The line stops at the rims, so that an arrowhead stays visible.
         let share = (NODE + 1.0) / (x2 - x1).hypot(y2 - y1);
-        let (dx, dy) = (share * (x2 - x1), share * (y2 - y1));
+        let dx = share * (x2 - x1);
+        let dy = share * (y2 - y1);
         format!(
             "<path {attributes} d=\"M{:.1} {:.1}L{:.1} {:.1}\"/>",
             x1 + dx,

@@ -117,7 +117,8 @@ impl Run {
     }
 
     fn to_json(&self) -> Value {
-        let (topology, period) = (&self.topology, self.period.as_ref());
+        let topology = &self.topology;
+        let period = self.period.as_ref();
         json!({
             "name": topology.name(),
             "blocked": topology.blocked,
@@ -202,15 +203,17 @@ impl Summary<'_> {
     pub(super) fn title(&self) -> String {
         let case = self.template.case();
         let topologies = counted(self.runs.len() as u64, "topolog(ies)");
-        match self.template.is_users {
-            true => format!("{}: {topologies} of {} voters", case.title, case.nodes),
-            false => format!("{topologies} of {} voters", case.nodes),
+        if self.template.is_users {
+            format!("{}: {topologies} of {} voters", case.title, case.nodes)
+        } else {
+            format!("{topologies} of {} voters", case.nodes)
         }
     }
 
     /// Sentences that say what was run, and what was left out.
     pub(super) fn notes(&self) -> Vec<String> {
-        let (case, (start_ms, end_ms)) = (self.template.case(), self.template.held_ms());
+        let case = self.template.case();
+        let (start_ms, end_ms) = self.template.held_ms();
         let count = |has: fn(&Topology) -> bool| self.runs.iter().filter(|run| has(&run.topology)).count();
         let faulty = count(|topology| topology.fault.is_some());
         let one_way = count(|topology| topology.fault.is_none() && topology.one_way().count() > 0);
@@ -337,9 +340,10 @@ impl Summary<'_> {
             waits.longest_certificate_wait.take_if(|_| !certificates);
             worst.add(&run.topology.name(), &waits);
         }
-        match has_promises {
-            true => ("Worst availability where progress is promised", worst),
-            false => ("Worst availability", worst),
+        if has_promises {
+            ("Worst availability where progress is promised", worst)
+        } else {
+            ("Worst availability", worst)
         }
     }
 

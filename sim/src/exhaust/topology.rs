@@ -173,9 +173,10 @@ impl Topology {
         parts.extend(self.one_way().map(|(from, to)| format!("oneway{from}{to}")));
         parts.extend(self.refused.iter().map(|(from, to)| format!("refuse{from}{to}")));
         parts.extend(self.fault.map(|(fault, node)| format!("{}{node}", fault.name())));
-        match parts.is_empty() {
-            true => "intact".to_owned(),
-            false => parts.join("-"),
+        if parts.is_empty() {
+            "intact".to_owned()
+        } else {
+            parts.join("-")
         }
     }
 }

@@ -75,9 +75,10 @@ fn files(root: &Path, dir: &Path) -> io::Result<BTreeSet<PathBuf>> {
         if is_excluded || entry.file_name().as_encoded_bytes().starts_with(b".") {
             continue;
         }
-        match entry.file_type()?.is_dir() {
-            true => files.extend(self::files(root, &path)?),
-            false => files.extend([path]),
+        if entry.file_type()?.is_dir() {
+            files.extend(self::files(root, &path)?)
+        } else {
+            files.extend([path])
         }
     }
     Ok(files)

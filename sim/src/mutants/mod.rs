@@ -113,11 +113,12 @@ pub fn plant(name: &str) -> Result<&'static Mutant, String> {
     let Some(mutant) = MUTANTS.iter().find(|mutant| mutant.name == name) else {
         return Err(format!("unknown bug {name}; see sim/src/mutants/list.rs"));
     };
-    match planted::plant(mutant.name) {
-        true => Ok(mutant),
-        false => Err(
+    if planted::plant(mutant.name) {
+        Ok(mutant)
+    } else {
+        Err(
             "this simulator was built without planted bugs (`sim mutants` builds one with them), or a bug is already enabled".into(),
-        ),
+        )
     }
 }
 
@@ -143,16 +144,15 @@ impl fmt::Display for Verdict {
             Some(case) => format!("seed {} of case {case}", self.seed),
             None => format!("seed {}", self.seed),
         };
-        match self.caught {
-            true => write!(
+        if self.caught {
+            write!(
                 f,
                 "{:<30} caught: {run}, {:.1} s, by \"{checker}\"",
                 self.name, self.virtual_s
-            )?,
-            false => {
-                let expected = self.expected.join("\" or \"");
-                write!(f, "{:<30} MISSED up to {run}: expected \"{expected}\"", self.name)?;
-            }
+            )?;
+        } else {
+            let expected = self.expected.join("\" or \"");
+            write!(f, "{:<30} MISSED up to {run}: expected \"{expected}\"", self.name)?;
         }
         if !self.others.is_empty() {
             let others: Vec<&str> = self.others.iter().map(String::as_str).collect();

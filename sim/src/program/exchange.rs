@@ -64,7 +64,8 @@ impl Exchange {
     /// Sends all calls in a request's body, or none. Returns their number, and the Unix time until which the program waits.
     pub(super) fn submit(&mut self, body: &[u8]) -> Result<(u64, u64), String> {
         let submission: Submission = serde_json::from_slice(body).map_err(|error| error.to_string())?;
-        let (mut open, mut requests) = (self.open.clone(), Vec::new());
+        let mut open = self.open.clone();
+        let mut requests = Vec::new();
         for Call {
             channel,
             action,

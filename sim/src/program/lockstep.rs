@@ -134,11 +134,12 @@ impl Running {
             .flat_map(|role| role.members.iter().copied());
         let (members, member_nodes): (Vec<usize>, Vec<u64>) = members.unzip();
         // Without a `site`, faults affect an agent as they affect a member without one.
-        let reachable: Vec<u64> = match members.is_empty() || spec.site.is_some() {
-            true => world.nodes().iter().map(Host::id).collect(),
-            false => BTreeSet::from_iter(member_nodes.iter().copied())
+        let reachable: Vec<u64> = if members.is_empty() || spec.site.is_some() {
+            world.nodes().iter().map(Host::id).collect()
+        } else {
+            BTreeSet::from_iter(member_nodes.iter().copied())
                 .into_iter()
-                .collect(),
+                .collect()
         };
         let loopback = Loopback::bind(&reachable)?;
         let addresses = loopback.addresses()?;
@@ -254,7 +255,8 @@ impl Running {
     fn run_until_blocked(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
         // Outside a simulated runtime this is real time.
         let resumed = tokio::time::Instant::now();
-        let (patience_ms, mut calls) = (self.spec.patience_ms, 0);
+        let patience_ms = self.spec.patience_ms;
+        let mut calls = 0;
         loop {
             let call = self.loopback.wait(POLL_INTERVAL);
             let exit_status = self.process.exit_status()?;

@@ -93,7 +93,8 @@ impl Programs {
         world: &World,
         has_leader: impl Fn() -> bool,
     ) -> io::Result<Vec<Violation>> {
-        let (at_ms, mut failures) = (world.now_ms(), Vec::new());
+        let at_ms = world.now_ms();
+        let mut failures = Vec::new();
         for (position, (spec, state)) in self.programs.iter_mut().enumerate() {
             let is_due = || at_ms >= spec.start_ms.unwrap_or(0) && (at_ms >= LATEST_START_MS || has_leader());
             if matches!(state, State::NotStarted) && is_due() {
@@ -142,7 +143,8 @@ fn start(spec: &ProgramSpec, position: usize, cluster: &Cluster, world: &World) 
     announce(spec);
     let directory = spec.directory.display();
     Running::start(spec, position, cluster, world).map_err(|error| {
-        let (name, executable) = (&spec.name, &spec.command[0]);
+        let name = &spec.name;
+        let executable = &spec.command[0];
         let hint = match error.kind() {
             _ if !spec.directory.is_dir() => format!("; {directory} is not a directory"),
             io::ErrorKind::NotFound => {

@@ -73,9 +73,10 @@ impl Process {
     ) -> io::Result<PipeReader> {
         let (reader, writer) = io::pipe()?;
         rustix::fs::fcntl_setfl(&reader, OFlags::NONBLOCK)?;
-        let executable = match spec.command[0].contains('/') {
-            true => spec.directory.join(&spec.command[0]),
-            false => PathBuf::from(&spec.command[0]),
+        let executable = if spec.command[0].contains('/') {
+            spec.directory.join(&spec.command[0])
+        } else {
+            PathBuf::from(&spec.command[0])
         };
         // `gridseal` is installed beside the simulator.
         let inherited = std::env::var_os("PATH").unwrap_or_default();

@@ -83,7 +83,8 @@ impl Recorder {
                 .get(name)
                 .map(|value| String::from_utf8_lossy(value.as_bytes()))
         };
-        let (key, content_type) = (header("idempotency-key"), header("content-type"));
+        let key = header("idempotency-key");
+        let content_type = header("content-type");
         let (content_type, body) = match request.uri().query() {
             Some(query) if request.body().is_empty() => (FORM, Bytes::from(query.to_owned())),
             _ => (
@@ -237,11 +238,13 @@ impl Recorder {
                 write.settles.clear();
             }
         }
-        let (outcome, index) = (write.outcome.clone(), write.index);
+        let outcome = write.outcome.clone();
+        let index = write.index;
         let name = format!("{} #{}", self.program, open.number);
         record_attempt(&name, node, &write.action, write.asked_ms, response);
         for order in &mut services.orders[open.orders] {
-            (order.outcome, order.index) = (outcome.clone(), index);
+            order.outcome = outcome.clone();
+            order.index = index;
         }
         services.programs_known_index = services.programs_known_index.max(index.unwrap_or(0));
     }

@@ -64,7 +64,8 @@ impl Relay {
     /// Returns the code of a machine that serves these relays.
     pub(super) fn program(relays: Vec<Rc<Self>>, recorder: Recorder) -> Program {
         Rc::new(move |machine: Machine| {
-            let (relays, recorder) = (relays.clone(), recorder.clone());
+            let relays = relays.clone();
+            let recorder = recorder.clone();
             Box::pin(async move {
                 let running =
                     Vec::from_iter(relays.iter().map(|relay| relay.run(&machine, recorder.clone())));
@@ -85,7 +86,8 @@ impl Relay {
             else {
                 continue;
             };
-            let (method, uri) = (request.method(), request.uri());
+            let method = request.method();
+            let uri = request.uri();
             trace::record(format_args!(
                 "`{}` sends to n{node}: {method} {uri}",
                 recorder.program

@@ -21,11 +21,13 @@ pub(super) fn record(history: &Mutex<History>, now_ms: u64, node: u64, body: &Va
 
 /// Lists the seals of one epoch's summary in the form of a response to `balancing.sealEpoch`.
 fn list(summary: &Value, ledger: &Ledger) -> Option<Value> {
-    let (number, index) = (summary["epoch"].as_u64()?, summary["index"].as_u64()?);
+    let number = summary["epoch"].as_u64()?;
+    let index = summary["index"].as_u64()?;
     let epoch = Epoch::new(number).ok()?;
     let records = ledger.assets().flat_map(|asset| ledger.seals(&asset.id, epoch));
     let seals = records.filter(|record| record.index == index).map(|record| {
-        let (asset, version) = (record.seal.asset.as_str(), record.seal.version);
+        let asset = record.seal.asset.as_str();
+        let version = record.seal.version;
         json!({"assetId": asset, "epoch": number, "version": version, "digest": record.digest.to_string()})
     });
     Some(json!({"block": index, "seals": Vec::from_iter(seals)}))

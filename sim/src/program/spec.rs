@@ -150,7 +150,8 @@ fn read_limit(field: &str, text: Option<&DurationText>, default_ms: u64) -> Resu
 /// The way from one existing folder to another. There is none if they share only the root, since they wouldn't be moved together.
 fn relative_path(from: &Path, to: &Path) -> Option<PathBuf> {
     // Symbolic links are resolved, because `..` leaves the folder that a link points to.
-    let (from, to) = (from.canonicalize().ok()?, to.canonicalize().ok()?);
+    let from = from.canonicalize().ok()?;
+    let to = to.canonicalize().ok()?;
     let mut ancestors = from.ancestors().enumerate();
     let (steps_up, shared) = ancestors.find(|(_, ancestor)| to.starts_with(ancestor))?;
     if steps_up > 0 && shared.parent().is_none() {

@@ -19,11 +19,12 @@ pub(crate) fn build(selection: &[&str], target: &Path) -> io::Result<()> {
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .status()?;
-    match status.success() {
-        true => Ok(()),
-        false => Err(io::Error::other(format!(
+    if status.success() {
+        Ok(())
+    } else {
+        Err(io::Error::other(format!(
             "cargo build {}: {status}",
             selection.join(" ")
-        ))),
+        )))
     }
 }

@@ -185,10 +185,8 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
         std::thread::sleep(POLL_INTERVAL);
         waited += POLL_INTERVAL;
     };
-    let (stdout, stderr) = (
-        stdout.join().unwrap_or_default(),
-        stderr.join().unwrap_or_default(),
-    );
+    let stdout = stdout.join().unwrap_or_default();
+    let stderr = stderr.join().unwrap_or_default();
     if let Some(outcome) = stdout
         .lines()
         .rev()

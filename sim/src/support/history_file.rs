@@ -100,7 +100,8 @@ impl Request {
     pub(crate) fn end(mut self, outcome: &str, response: Option<(u16, &Value)>) {
         self.0["outcome"] = json!(outcome);
         if let Some((status, body)) = response {
-            (self.0["status"], self.0["response"]) = (json!(status), body.clone());
+            self.0["status"] = json!(status);
+            self.0["response"] = body.clone();
         }
     }
 }

@@ -50,7 +50,9 @@ impl fmt::Display for ProgramReport {
             Some(code) => format!("exit code {code}"),
             None => "killed".to_owned(),
         };
-        let (name, requests, ended) = (&self.name, self.requests, seconds(self.ended_ms));
+        let name = &self.name;
+        let requests = self.requests;
+        let ended = seconds(self.ended_ms);
         let plural = if requests == 1 { "" } else { "s" };
         write!(
             f,

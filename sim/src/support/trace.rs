@@ -105,7 +105,8 @@ pub fn enter(now_ms: u64, who: Origin) {
         if let Some(trace) = &mut *current.borrow_mut()
             && (trace.now_ms, trace.who) != (now_ms, who)
         {
-            (trace.now_ms, trace.who) = (now_ms, who);
+            trace.now_ms = now_ms;
+            trace.who = who;
             trace.stamp.clear();
         }
     });
@@ -159,7 +160,8 @@ fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
         line.clear();
         // Writing to a string fails only if a value's formatting does. The partial output is kept.
         if trace.stamp.is_empty() {
-            let (s, ms) = (trace.now_ms / 1000, trace.now_ms % 1000);
+            let s = trace.now_ms / 1000;
+            let ms = trace.now_ms % 1000;
             let _ = write!(trace.stamp, "{s:>4}.{ms:03} {} ", trace.who);
         }
         line.push_str(&trace.stamp);

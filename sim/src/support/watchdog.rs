@@ -51,7 +51,8 @@ pub struct Watchdog {
 pub fn begin(seed: u64, json: bool) -> Watchdog {
     let (alive, dropped) = mpsc::channel();
     std::thread::spawn(move || {
-        let (mut turns, mut stalled) = (0, Duration::ZERO);
+        let mut turns = 0;
+        let mut stalled = Duration::ZERO;
         while dropped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             let now = TURNS.load(Ordering::Relaxed);
             let machine = MACHINE.load(Ordering::Relaxed);

@@ -81,9 +81,10 @@ impl fmt::Display for FailedSeed {
             at_ms,
             what,
         } = self;
-        match checker == watchdog::CHECKER {
-            true => write!(f, "seed {seed} did not finish: {what}"),
-            false => write!(f, "seed {seed} failed at {at_ms} ms, {checker}: {what}"),
+        if checker == watchdog::CHECKER {
+            write!(f, "seed {seed} did not finish: {what}")
+        } else {
+            write!(f, "seed {seed} failed at {at_ms} ms, {checker}: {what}")
         }
     }
 }

@@ -138,7 +138,8 @@ fn guarantee_totals(assessment: &Assessment) -> String {
 
 /// One line per checked guarantee, and one per reason why others were not checked.
 fn guarantees(assessment: &Assessment) -> Vec<String> {
-    let (mut lines, mut unchecked) = (Vec::new(), BTreeMap::<String, Vec<&str>>::new());
+    let mut lines = Vec::new();
+    let mut unchecked = BTreeMap::<String, Vec<&str>>::new();
     for (name, verdict) in assessment.guarantee_verdicts() {
         match verdict {
             Verdict::NotChecked(why) => unchecked.entry(why).or_default().push(name),
@@ -166,7 +167,8 @@ pub(super) fn missed(missed: &Missed) -> String {
 
 /// Each violation, followed by the events that concern it unless the previous violation had the same.
 fn violations(assessment: &Assessment) -> Vec<String> {
-    let (mut lines, mut previous) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut previous = Vec::new();
     for violation in &assessment.report.violations {
         let at = seconds(violation.at_ms);
         lines.push(format!("{} at {at}: {}", violation.checker, violation.what));
@@ -236,7 +238,9 @@ pub(super) fn trades(assessment: &Assessment) -> Vec<String> {
     }
     let ppas = assessment.agreement.iter().flat_map(|agreement| &agreement.ppas);
     Vec::from_iter(ppas.map(|ppa| {
-        let (id, seller, buyer) = (&ppa.id, &ppa.seller, &ppa.buyer);
+        let id = &ppa.id;
+        let seller = &ppa.seller;
+        let buyer = &ppa.buyer;
         format!("{id}: {seller} delivered {} Wh to {buyer}", ppa.delivered_wh).replace(char::is_control, " ")
     }))
 }
@@ -257,7 +261,8 @@ fn agreement_tables(agreement: &Agreement) -> Vec<String> {
 pub(super) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(agreement) = &assessment.agreement {
-        let (made, compared) = (counted(agreement.seals_made, "seal(s)"), agreement.seals_compared);
+        let made = counted(agreement.seals_made, "seal(s)");
+        let compared = agreement.seals_compared;
         lines.push(format!("{made} made, {compared} of them compared between nodes"));
         if agreement.deliveries_compared > 0 {
             lines.push(counted(agreement.deliveries_compared, DELIVERIES_COMPARED));
@@ -291,7 +296,8 @@ pub(super) fn table_legend(agreement: &Agreement) -> Option<&'static str> {
 
 /// A fault, its duration, and how many seals were made during it.
 pub(super) fn fault_heading(fault: &AroundFault) -> String {
-    let (from, until) = (seconds(fault.from_ms), seconds(fault.until_ms));
+    let from = seconds(fault.from_ms);
+    let until = seconds(fault.until_ms);
     let made = counted(fault.seals_made, "seal(s)");
     format!(
         "from {from} to {until}, {}; {made} made in that time",

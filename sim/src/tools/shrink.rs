@@ -65,9 +65,10 @@ impl ShrinkArgs {
                 let nodes = self.nodes.unwrap_or_else(|| RunSpec::founders(seed));
                 Ok(RunSpec {
                     lying_disks: self.lying_disks,
-                    ..match self.parties {
-                        true => RunSpec::of_parties(seed, self.nodes, self.virtual_s * 1_000),
-                        false => RunSpec::of_seed(seed, nodes, self.virtual_s * 1_000),
+                    ..if self.parties {
+                        RunSpec::of_parties(seed, self.nodes, self.virtual_s * 1_000)
+                    } else {
+                        RunSpec::of_seed(seed, nodes, self.virtual_s * 1_000)
                     }
                 }
                 .with_frozen_phase())

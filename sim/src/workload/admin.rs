@@ -83,7 +83,8 @@ impl Admin {
 
     /// Executes all orders, and returns how often each node got a new key.
     pub(super) async fn execute_orders(&mut self) -> BTreeMap<u64, u64> {
-        let (mut renewed, mut failed) = (BTreeMap::new(), false);
+        let mut renewed = BTreeMap::new();
+        let mut failed = false;
         let mut orders = std::mem::take(&mut self.orders);
         let mut on_leader = Vec::new();
         while !orders.is_empty() {
@@ -429,7 +430,9 @@ impl Admin {
         trace::record(format_args!("admin submits {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
-        let (mut now, mut key, mut cosigner) = (self.now(), self.key.clone(), self.cosigner.clone());
+        let mut now = self.now();
+        let mut key = self.key.clone();
+        let mut cosigner = self.cosigner.clone();
         loop {
             let not_after = now.plus(ENVELOPE_LIFETIME_MS);
             let envelope = sign_envelope(&key, self.load.cluster, nonce, not_after, action.clone());

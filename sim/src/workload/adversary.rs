@@ -121,7 +121,8 @@ impl Adversary {
             let not_after = Timestamp::ZERO.plus(not_after);
             sign_envelope(&self.gateway, self.load.cluster, nonce, not_after, action.clone())
         };
-        let (brief, long) = (sign(short), sign(now + LIFETIME_MS));
+        let brief = sign(short);
+        let long = sign(now + LIFETIME_MS);
         let mut both = [&brief, &long];
         if self.rng.chance(PerMillion::percent(50)) {
             both.reverse();
@@ -209,13 +210,14 @@ impl Adversary {
     async fn submit_on_both_transports(&mut self, attempt: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let Ok(epoch) = Epoch::new(1) else { return };
-        let action = match self.rng.chance(PerMillion::percent(50)) {
-            true => self.metadata_update("asked twice", attempt),
+        let action = if self.rng.chance(PerMillion::percent(50)) {
+            self.metadata_update("asked twice", attempt)
+        } else {
             // This is refused, because the epoch was never sealed.
-            false => Action::Correct {
+            Action::Correct {
                 asset: self.meter.clone(),
                 epoch,
-            },
+            }
         };
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);

@@ -69,7 +69,8 @@ impl Client {
     /// The epoch that the built-in clients work on. Without any it never advances, so the final checks seal and read no unused epochs.
     /// For the same reason it stands still while only probes work.
     pub(super) fn epoch(&self) -> u64 {
-        let (now_ms, busy_until_ms) = (self.time.now_ms(), self.load.busy_until_ms());
+        let now_ms = self.time.now_ms();
+        let busy_until_ms = self.load.busy_until_ms();
         let probed_ms = now_ms.min(self.load.until_ms).saturating_sub(busy_until_ms);
         match self.load.clients {
             0 => FIRST_EPOCH,
@@ -122,10 +123,12 @@ impl Client {
         if self.load.mute.contains(&key) {
             return Outcome::Unknown;
         }
-        let (mut outcome, mut parsed) = (Outcome::Unknown, None);
+        let mut outcome = Outcome::Unknown;
+        let mut parsed = None;
         let mut ended = asked;
         // `uncertain` is set once an attempt may have had an effect, which is the case unless its response rules that out.
-        let (mut uncertain, mut refusal) = (false, Outcome::Unknown);
+        let mut uncertain = false;
+        let mut refusal = Outcome::Unknown;
         let mut node = self.any_node();
         for attempt in 0..ATTEMPTS {
             let Sent {
@@ -297,7 +300,8 @@ impl Client {
 
     /// Reuses the key of a successful operation for a different request, which must be refused.
     async fn reuse_key(&mut self, key: &str) {
-        let (node, action) = (self.any_node(), "balancing.addSettlement");
+        let node = self.any_node();
+        let action = "balancing.addSettlement";
         let meter = &self.community.meters[0].id;
         let body = json!({"meterId": meter, "epoch": self.epoch(), "consumption": 1, "label": format!("{key}-again")});
         let answer = self

@@ -241,8 +241,8 @@ impl Http {
             let response = sender.send_request(request).await.map_err(broken)?;
             let status = response.status();
             let header = |name| response.headers().get(name)?.to_str().ok()?.parse().ok();
-            let (now, retry_after): (Option<u64>, Option<u64>) =
-                (header("gridseal-now"), header("retry-after"));
+            let now: Option<u64> = header("gridseal-now");
+            let retry_after: Option<u64> = header("retry-after");
             let lacks = match status.as_u16() {
                 _ if now.is_none() => Some("the header gridseal-now"),
                 429 | 503 if retry_after.is_none() => Some("the header retry-after"),

@@ -125,12 +125,13 @@ impl TryFrom<BTreeMap<Kind, u64>> for Mix {
             .iter()
             .for_each(|(kind, weight)| mix.weights[kind.0] = *weight);
         let has_operation = mix.weights[..OPERATIONS].iter().any(|weight| *weight > 0);
-        match has_operation && mix.weights.iter().all(|weight| *weight <= 1_000) {
-            true => Ok(mix),
-            false => Err(format!(
+        if has_operation && mix.weights.iter().all(|weight| *weight <= 1_000) {
+            Ok(mix)
+        } else {
+            Err(format!(
                 "expected weights up to 1000, at least one of {} above 0",
                 names(OPERATIONS)
-            )),
+            ))
         }
     }
 }
@@ -207,7 +208,8 @@ impl Mix {
     /// once, or keep the log, which slows snapshots down.
     pub(crate) fn standard() -> Self {
         let mut mix = Mix::default();
-        (mix["bills"], mix["events"]) = (1, 1);
+        mix["bills"] = 1;
+        mix["events"] = 1;
         mix
     }
 

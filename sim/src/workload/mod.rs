@@ -170,7 +170,8 @@ pub(crate) fn program_with(
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
         let gateway = crate::workload::genesis::key(load.seed, "gateway", 0);
-        let (load, history) = (Arc::clone(&load), Arc::clone(&history));
+        let load = Arc::clone(&load);
+        let history = Arc::clone(&history);
         let mut workload = Workload::new(
             load,
             settings.clone(),
@@ -446,7 +447,8 @@ impl Workload {
 
     /// Runs a stand-in for each node, unless its disk or ledger is faulty. A single node needs none.
     async fn run_stand_ins(&self, activity: &Activity) {
-        let (load, nodes) = (&self.load, self.all_nodes());
+        let load = &self.load;
+        let nodes = self.all_nodes();
         let sound = nodes
             .difference(&load.excused)
             .filter(|_| nodes.len() > 1 && load.clients > 0);

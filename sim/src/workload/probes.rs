@@ -34,7 +34,8 @@ impl Client {
     /// Reports the meters and seals their epoch at `node`, from `from_ms` until the faults end.
     pub(super) async fn probe(mut self, node: u64, from_ms: u64) {
         self.home = Some(node);
-        let (nodes, place) = (self.load.nodes, node % self.load.nodes);
+        let nodes = self.load.nodes;
+        let place = node % self.load.nodes;
         let turns = (from_ms + place * INTERVAL_MS / nodes..self.load.until_ms).step_by(INTERVAL_MS as usize);
         for (round, turn_ms) in (0..).zip(turns) {
             // Skip the turns that have passed while a request was waiting.

@@ -24,8 +24,10 @@ const CALM_AFTER_MS: u64 = 5_000;
 impl Client {
     /// Polls newly started nodes until `until_ms`.
     pub(super) async fn probe_readiness(mut self, until_ms: u64) {
-        let (mut cursor, mut restarted) = (0, BTreeMap::new());
-        let (mut event_cursor, mut troubled_ms) = (0, 0);
+        let mut cursor = 0;
+        let mut restarted = BTreeMap::new();
+        let mut event_cursor = 0;
+        let mut troubled_ms = 0;
         while self.time.now_ms() < until_ms {
             let is_calm = self.time.now_ms() > troubled_ms + CALM_AFTER_MS && restarted.is_empty();
             // Probe only occasionally: an election lasts several iterations, and every request takes time.
@@ -86,7 +88,8 @@ impl Client {
 
     /// Reads the latest settlements from a node that started at `started_at` and reports ready.
     async fn read_from_restarted(&mut self, node: u64, started_at: Moment) {
-        let (community, history) = (Arc::clone(&self.community), Arc::clone(&self.history));
+        let community = Arc::clone(&self.community);
+        let history = Arc::clone(&self.history);
         let starts = timeline::starts(node);
         for _ in 0..METERS {
             let meter = &self.rng.pick(&community.meters).id;

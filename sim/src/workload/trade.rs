@@ -42,9 +42,10 @@ impl Client {
             9 | 10 => return self.write_and_read_note().await,
             _ => return self.move_asset().await,
         };
-        let contract = match self.community.contracts.is_empty() {
-            true => Value::Null,
-            false => self.rng.pick(&self.community.contracts)["contractId"].clone(),
+        let contract = if self.community.contracts.is_empty() {
+            Value::Null
+        } else {
+            self.rng.pick(&self.community.contracts)["contractId"].clone()
         };
         let body = json!({"contractId": contract});
         self.operate(change, body.clone(), Vec::new()).await;
@@ -152,8 +153,10 @@ impl Client {
                 return;
             }
         }
-        let (node, action) = (self.any_node(), "asset.get");
-        let (body, timeout) = (json!({"assetId": asset}), Duration::from_secs(3));
+        let node = self.any_node();
+        let action = "asset.get";
+        let body = json!({"assetId": asset});
+        let timeout = Duration::from_secs(3);
         let Ok(answer) = self.http.call(node, action, None, &body, timeout).await else {
             return;
         };
@@ -190,9 +193,10 @@ impl Client {
     /// Approves a seal, with the gateways' key as the auditor. It picks an audited asset if there is one.
     pub(super) async fn approve(&mut self) {
         let community = Arc::clone(&self.community);
-        let candidates = match community.audited.is_empty() {
-            true => &community.assets,
-            false => &community.audited,
+        let candidates = if community.audited.is_empty() {
+            &community.assets
+        } else {
+            &community.audited
         };
         let asset = self.rng.pick(candidates);
         let epochs_back = self.rng.within(0..=LATE_EPOCHS + 1);

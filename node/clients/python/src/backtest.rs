@@ -113,10 +113,8 @@ impl Backtest {
     fn deliver(&mut self, decisions: Decisions) -> PyResult<Vec<Delivered>> {
         let epoch = self.0.deliver(&decisions).map_err(invalid)?;
         let delivered = |&member: &usize| {
-            let (row, (net, load)) = (
-                &self.0.rows(epoch)[member],
-                self.0.replay().net_draw(epoch, member),
-            );
+            let row = &self.0.rows(epoch)[member];
+            let (net, load) = self.0.replay().net_draw(epoch, member);
             (net, load, row.imbalance, row.imbalance_payment, row.bill.amount)
         };
         Ok(self.0.agents().iter().map(delivered).collect())
@@ -153,7 +151,8 @@ impl Backtest {
                     orders.extend(key);
                     orders.extend([energy, price]);
                 }
-                let ((net, load), bill) = (self.0.replay().net_draw(epoch, member), row.bill);
+                let (net, load) = self.0.replay().net_draw(epoch, member);
+                let bill = row.bill;
                 fills.extend(key);
                 fills.extend([
                     row.fill,

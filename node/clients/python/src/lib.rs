@@ -150,7 +150,8 @@ fn run<'py>(
     mechanisms: mechanism::Mechanisms<'py>,
     out: Option<PathBuf>,
 ) -> PyResult<Noted<(Tables<'py>, Vec<SweepPoint>)>> {
-    let (source, mut supplied) = (source.into_source(), supplied(files));
+    let source = source.into_source();
+    let mut supplied = supplied(files);
     supplied.mechanisms.extend(mechanisms.keys().cloned());
     let mut prepared = worker::run(py, move |_| source.prepare(&supplied))?;
     if !mechanisms.is_empty() {
@@ -165,7 +166,8 @@ fn run<'py>(
         let study = prepared.run(|_, _| interrupt.check())?;
         let assessment = study.assess()?;
         interrupt.check()?;
-        let (mut frames, mut warnings) = (assessment.frames()?, study.values.warnings());
+        let mut frames = assessment.frames()?;
+        let mut warnings = study.values.warnings();
         warnings.extend(assessment.warnings());
         let notes = [
             study.values.notes.clone(),

@@ -51,7 +51,8 @@ impl Market {
             price("buy_price"),
             price("sell_price"),
         ];
-        let (mut actions, mut settled) = (Vec::new(), SETTLED.map(str::to_owned).to_vec());
+        let mut actions = Vec::new();
+        let mut settled = SETTLED.map(str::to_owned).to_vec();
         if self.prices.is_some() {
             observed.extend([
                 amount("last_auction_wh", ranges.auction_volume),
@@ -88,9 +89,10 @@ impl Market {
 
     /// Returns each agent's unserved and curtailed watt-hours in the last step, and nothing without lines.
     fn last_cuts(&self) -> Vec<[i64; 2]> {
-        match self.market.community().has_lines() {
-            true => self.market.last_cuts(),
-            false => Vec::new(),
+        if self.market.community().has_lines() {
+            self.market.last_cuts()
+        } else {
+            Vec::new()
         }
     }
 

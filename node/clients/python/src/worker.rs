@@ -39,7 +39,8 @@ pub(crate) fn run<T: Send + 'static>(
     py: Python<'_>,
     work: impl FnOnce(&Interrupt) -> Result<T, Error> + Send + 'static,
 ) -> PyResult<T> {
-    let (interrupt, (sender, receiver)) = (Arc::new(Interrupt::default()), mpsc::channel());
+    let interrupt = Arc::new(Interrupt::default());
+    let (sender, receiver) = mpsc::channel();
     let shared = Arc::clone(&interrupt);
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
     thread.spawn(move || drop(sender.send(work(&shared))))?;

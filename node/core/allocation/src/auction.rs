@@ -220,7 +220,9 @@ impl Auction {
         self.candidates.clear();
         self.candidates
             .extend(book.iter().map(|order| (order.price, order.energy)));
-        let (mut lowest, mut highest, mut rank) = (summary.lowest, summary.highest, summary.demand);
+        let mut lowest = summary.lowest;
+        let mut highest = summary.highest;
+        let mut rank = summary.demand;
         while lowest < highest {
             let shift = ((highest - lowest).ilog2() + 1).saturating_sub(BUCKET_BITS);
             let bucket_of = move |price: i64| (price.abs_diff(lowest) >> shift) as usize;
@@ -240,9 +242,11 @@ impl Auction {
                 kept += usize::from(bucket_of(candidate.0) == bucket);
             }
             self.candidates.truncate(kept);
-            (lowest, highest) = (MAX_PRICE, -MAX_PRICE);
+            lowest = MAX_PRICE;
+            highest = -MAX_PRICE;
             for (price, _) in &self.candidates {
-                (lowest, highest) = (lowest.min(*price), highest.max(*price));
+                lowest = lowest.min(*price);
+                highest = highest.max(*price);
             }
         }
         lowest
@@ -250,7 +254,8 @@ impl Auction {
 
     /// Sets the fills and returns the volume.
     fn fill(&mut self, book: &[Order], marginal: i64, epoch: u64) -> i64 {
-        let (mut demand, mut both) = (0, 0);
+        let mut demand = 0;
+        let mut both = 0;
         for (order, fill) in book.iter().zip(&mut self.fills) {
             let is_bid = order.side == Side::Bid;
             let margin = select_unpredictable(is_bid, order.price - marginal, marginal - order.price);
@@ -276,9 +281,11 @@ impl Auction {
 
     /// Sets the payments and returns the price.
     fn pay_uniform(&mut self, book: &[Order], k: u32, counts_unfilled: bool, epoch: u64) -> i64 {
-        let (mut low, mut high) = (-MAX_PRICE, MAX_PRICE);
+        let mut low = -MAX_PRICE;
+        let mut high = MAX_PRICE;
         for (order, fill) in book.iter().zip(&self.fills) {
-            let (is_bid, served) = (order.side == Side::Bid, *fill > 0);
+            let is_bid = order.side == Side::Bid;
+            let served = *fill > 0;
             let short = counts_unfilled & (*fill < order.energy);
             let is_floor = select_unpredictable(is_bid, short, served);
             let is_ceiling = select_unpredictable(is_bid, served, short);
@@ -330,8 +337,12 @@ impl Summary {
         if book.len() > MAX_ORDERS {
             return Err(Error::TooManyOrders);
         }
-        let (mut demand, mut both, mut lowest, mut highest) = (0, 0, MAX_PRICE, -MAX_PRICE);
-        let (mut ascending, mut next) = (true, 0);
+        let mut demand = 0;
+        let mut both = 0;
+        let mut lowest = MAX_PRICE;
+        let mut highest = -MAX_PRICE;
+        let mut ascending = true;
+        let mut next = 0;
         for (index, order) in book.iter().enumerate() {
             if !(0..=MAX_ENERGY).contains(&order.energy) {
                 return Err(Error::Energy(index));
@@ -344,7 +355,8 @@ impl Summary {
             }
             demand += select_unpredictable(order.side == Side::Bid, order.energy, 0);
             both += order.energy;
-            (lowest, highest) = (lowest.min(order.price), highest.max(order.price));
+            lowest = lowest.min(order.price);
+            highest = highest.max(order.price);
             ascending &= order.member >= next;
             next = order.member + 1;
         }

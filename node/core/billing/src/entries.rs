@@ -76,7 +76,9 @@ pub(crate) fn was_another_tenants(id: &str, billed: &[Meter], terms: &Terms) -> 
 /// Removes the energy and the price from a correction.
 pub(crate) fn withhold(entry: &mut Entry) {
     if entry.line.item != Item::MonthlyFee {
-        (entry.line.energy, entry.line.price, entry.is_withheld) = (0, 0, true);
+        entry.line.energy = 0;
+        entry.line.price = 0;
+        entry.is_withheld = true;
     }
 }
 

@@ -16,9 +16,10 @@ pub(crate) fn minor_unit(decimals: u32) -> i128 {
 
 /// Rounds millionths of the currency to minor units, halves away from zero. The limit leaves room for sums of the results.
 pub(crate) fn round(amount: i128, decimals: u32) -> Result<i64, Error> {
-    match amount.unsigned_abs() < 1 << 56 {
-        true => Ok(divide(amount, minor_unit(decimals)) as i64),
-        false => Err(Error::TooLarge),
+    if amount.unsigned_abs() < 1 << 56 {
+        Ok(divide(amount, minor_unit(decimals)) as i64)
+    } else {
+        Err(Error::TooLarge)
     }
 }
 

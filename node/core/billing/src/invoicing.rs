@@ -97,7 +97,8 @@ impl Invoicing {
         }
         let excess =
             |of: fn(&Entry) -> i64| original.iter().map(of).sum::<i64>() - billed.iter().map(of).sum::<i64>();
-        let (mut net, mut vat) = (excess(|entry| entry.line.amount), excess(|entry| entry.vat));
+        let mut net = excess(|entry| entry.line.amount);
+        let mut vat = excess(|entry| entry.vat);
         for (_, change) in changes {
             net += round(i128::from(change.energy) + i128::from(change.fees), 2)?;
             vat += round(change.vat.into(), 2)?;

@@ -43,7 +43,8 @@ pub fn scale(amount: i64, factor: i64) -> i64 {
 /// Formats `units` × 10^-`places` exactly, with `places` decimals.
 #[doc(hidden)]
 pub fn decimal(units: i128, places: u32) -> String {
-    let (sign, places) = (if units < 0 { "-" } else { "" }, places as usize);
+    let sign = if units < 0 { "-" } else { "" };
+    let places = places as usize;
     let mut text = format!("{sign}{:01$}", units.unsigned_abs(), places + 1);
     if places > 0 {
         text.insert(text.len() - places, '.');
@@ -59,7 +60,8 @@ pub fn part_of(amount: i64, part: i64, whole: i64) -> i64 {
 /// Divides an amount by weights whose sum is positive. Each part is the difference of two running totals, so they add up exactly.
 pub fn split(amount: i64, weights: &[i64]) -> impl Iterator<Item = i64> {
     let whole: i64 = weights.iter().sum();
-    let (mut passed, mut given) = (0, 0);
+    let mut passed = 0;
+    let mut given = 0;
     weights.iter().map(move |weight| {
         passed += weight;
         let part = part_of(amount, passed, whole) - given;

@@ -41,7 +41,9 @@ pub(crate) struct MemberMonth {
 
 impl MemberMonth {
     fn charge(&mut self, epoch: u64, charge: &Charge) -> Result<(), Error> {
-        let (item, energy, amount) = (charge.key.item, charge.energy, charge.net);
+        let item = charge.key.item;
+        let energy = charge.energy;
+        let amount = charge.net;
         let line = self.lines.entry(charge.key).or_default();
         if line.epochs.is_empty() {
             line.epochs.start = epoch;
@@ -75,7 +77,9 @@ impl MemberMonth {
     }
 
     pub(crate) fn due(&self) -> Result<Due, Error> {
-        let (mut energy, mut fees, mut vat) = (0, 0, 0);
+        let mut energy = 0;
+        let mut fees = 0;
+        let mut vat = 0;
         for (key, sum) in &self.lines {
             match key.item {
                 Item::MonthlyFee => fees += sum.net,
@@ -105,7 +109,8 @@ impl MemberMonth {
 
     /// Returns the month's lines. In each group their VAT adds up to the rate × their sum.
     pub(crate) fn entries(&self, month: Month, terms: &Terms, decimals: u32) -> Result<Vec<Entry>, Error> {
-        let (mut entries, mut bases) = (Vec::new(), BTreeMap::<_, i64>::new());
+        let mut entries = Vec::new();
+        let mut bases = BTreeMap::<_, i64>::new();
         for (key, sum) in &self.lines {
             let amount = round(sum.net, decimals)?;
             let value = if key.item.is_sale() { -sum.net } else { sum.net };

@@ -193,7 +193,8 @@ impl Proof {
     /// Returns the member's quarter-hours of the month, from the invoice's `first_epoch` on.
     pub fn rows(&self) -> Result<Vec<Row>, Error> {
         let bytes = base64url_decode(&self.quarter_hours).ok_or_else(damaged_rows)?;
-        let (mut rows, mut rest) = (Vec::new(), bytes.as_slice());
+        let mut rows = Vec::new();
+        let mut rest = bytes.as_slice();
         while !rest.is_empty() {
             let (row, tail) = postcard::take_from_bytes(rest).map_err(|_| damaged_rows())?;
             rows.push(row);
@@ -222,11 +223,12 @@ impl Proof {
             ));
         }
         let signers = self.certificate.verify(&self.head, genesis)?;
-        match adds_up(&self.invoice, &self.rows()?) {
-            true => Ok(signers),
-            false => Err(invalid(
+        if adds_up(&self.invoice, &self.rows()?) {
+            Ok(signers)
+        } else {
+            Err(invalid(
                 "the invoice is signed, but its quarter-hours and lines don't add up to it",
-            )),
+            ))
         }
     }
 }
@@ -243,7 +245,8 @@ fn adds_up(invoice: &Invoice, rows: &[Row]) -> bool {
     }
     let mut sums = [0_i128; 4];
     for row in rows {
-        let (mut bought, mut sold) = (0_i128, 0_i128);
+        let mut bought = 0_i128;
+        let mut sold = 0_i128;
         for trade in &row.trades {
             let [energy, amount, _] = differences.entry(trade.item).or_default();
             *energy -= i128::from(trade.energy);

@@ -96,20 +96,22 @@ impl<'a> QuarterHour<'a> {
         }
         this.sharing()?;
         this.fees();
-        match this
+        if this
             .positions
             .iter()
             .all(|position| position.bought.max(position.sold) <= MAX_ENERGY)
         {
-            true => Ok(this),
-            false => Err(Error::TooLarge),
+            Ok(this)
+        } else {
+            Err(Error::TooLarge)
         }
     }
 
     /// Returns a member's energy and saving, or `None` outside its membership.
     pub(crate) fn outcome(&self, member: usize) -> Option<(Energy, i128)> {
         let prices = self.rates(member)?.prices;
-        let (position, metered) = (&self.positions[member], &self.quantities.members[member]);
+        let position = &self.positions[member];
+        let metered = &self.quantities.members[member];
         let need = metered.drawn - metered.fed_in;
         let (from_grid, to_grid) = position.grid(need);
         let energy = Energy {
@@ -183,13 +185,14 @@ impl<'a> QuarterHour<'a> {
             .and_then(|series| series.at(self.moment.epoch));
         let value = value.ok_or_else(|| self.missing_price(format!("the series {name:?}")))?;
         let price = scale(value, times).saturating_add(plus);
-        match (-MAX_PRICE..=MAX_PRICE).contains(&price) {
-            true => Ok(price),
-            false => Err(Error::Terms(format!(
+        if (-MAX_PRICE..=MAX_PRICE).contains(&price) {
+            Ok(price)
+        } else {
+            Err(Error::Terms(format!(
                 "the series {name:?} gives more than {} per kWh for {}; check its unit",
                 MAX_PRICE / WHOLE,
                 self.moment
-            ))),
+            )))
         }
     }
 
@@ -214,7 +217,8 @@ impl<'a> QuarterHour<'a> {
             value(&tariff.grid)?,
             value(within)?,
         ];
-        let (supplier_vat, monthly_fee) = (value(&tariff.vat)?, value(&tariff.monthly_fee)?);
+        let supplier_vat = value(&tariff.vat)?;
+        let monthly_fee = value(&tariff.monthly_fee)?;
         let rate_or = |schedule: &Schedule, default| match schedule.at(self.moment) {
             Some(Rate::Fixed(rate)) => *rate,
             _ => default,
@@ -266,12 +270,15 @@ impl<'a> QuarterHour<'a> {
     }
 
     fn agreement(&mut self, agreement: &Agreement, delivered: i64) -> Result<(), Error> {
-        let (id, seller, buyer) = (&agreement.id, agreement.seller, agreement.buyer);
+        let id = &agreement.id;
+        let seller = agreement.seller;
+        let buyer = agreement.buyer;
         let rates = self.rates(seller).and(self.rates(buyer));
         let Some(rates) = rates.filter(|_| agreement.span.contains(&self.moment.epoch)) else {
-            return match delivered == 0 || agreement.difference.is_some() {
-                true => Ok(()),
-                false => Err(self.outdated(&format!("{id} delivered {delivered} Wh outside its dates"))),
+            return if delivered == 0 || agreement.difference.is_some() {
+                Ok(())
+            } else {
+                Err(self.outdated(&format!("{id} delivered {delivered} Wh outside its dates")))
             };
         };
         let (price, is_fixed) = self.price(&agreement.price, id)?;
@@ -304,9 +311,13 @@ impl<'a> QuarterHour<'a> {
     }
 
     fn sharing(&mut self) -> Result<(), Error> {
-        let (terms, members) = (self.terms, &self.quantities.members);
-        let (mut sellers, mut offers) = (Vec::new(), Vec::new());
-        let (mut supply, mut demand, mut shared) = (0, 0, 0);
+        let terms = self.terms;
+        let members = &self.quantities.members;
+        let mut sellers = Vec::new();
+        let mut offers = Vec::new();
+        let mut supply = 0;
+        let mut demand = 0;
+        let mut shared = 0;
         for (index, (member, position)) in members.iter().zip(&self.positions).enumerate() {
             if terms.sharing.is_some() && self.rates(index).is_some() {
                 supply += member.fed_in;
@@ -348,9 +359,10 @@ impl<'a> QuarterHour<'a> {
         for (index, member) in members.iter().enumerate().filter(|(_, member)| member.shared > 0) {
             let Rates { prices, vat_rate, .. } = self.rates(index).expect("only members have a share");
             // Where VAT is added to a rule's result, it must not be in `buy` as well.
-            let (buy, vat_rate) = match sharing.has_vat {
-                true => (prices.net_energy, vat_rate),
-                false => (prices.energy, 0),
+            let (buy, vat_rate) = if sharing.has_vat {
+                (prices.net_energy, vat_rate)
+            } else {
+                (prices.energy, 0)
             };
             let price = rule.map_or(agreed, |rule| rule.price(supply, demand, buy, prices.sell));
             let value = self.buy(index, key(Item::SharedBought, vat_rate), member.shared, price);

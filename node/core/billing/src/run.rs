@@ -139,7 +139,8 @@ impl Run {
         original: Option<&MonthRun>,
     ) -> Result<(), Error> {
         let decimals = self.decimals();
-        let (is_whole, is_current) = (part.epochs().is_empty(), part.month == self.head.month);
+        let is_whole = part.epochs().is_empty();
+        let is_current = part.month == self.head.month;
         let MonthRun {
             month,
             terms,
@@ -304,7 +305,8 @@ impl Run {
         let due = billed.combine(self.changes.total(&invoice.member)?, i64::checked_add)?;
         let owed = |part: fn(Due) -> i128| Ok::<_, Error>(rounded(part(due))? - rounded(part(billed))?);
         invoice.total = owed(|sum| i128::from(sum.energy) + i128::from(sum.fees) + i128::from(sum.vat))?;
-        let (energy, fees) = (owed(|sum| sum.energy.into())?, owed(|sum| sum.fees.into())?);
+        let energy = owed(|sum| sum.energy.into())?;
+        let fees = owed(|sum| sum.fees.into())?;
         // The books must show the VAT that the invoice states.
         let stated = invoice.vat.iter().map(|vat| vat.amount);
         let vat: i64 = stated
@@ -331,7 +333,9 @@ impl Run {
         for (id, gaps) in std::mem::take(&mut self.earlier) {
             move_gaps(gaps, &mut members.entry(id).or_default().invoice);
         }
-        let (mut invoices, mut evidence, mut leaves) = (Vec::new(), Vec::new(), Vec::new());
+        let mut invoices = Vec::new();
+        let mut evidence = Vec::new();
+        let mut leaves = Vec::new();
         let mut account = Account::default();
         for (
             id,
@@ -391,7 +395,8 @@ impl Run {
 
 /// Returns a Merkle tree's hashes from the leaves upwards, without the root. With them a path takes logarithmic time.
 fn levels(leaves: &[Digest]) -> Vec<Vec<Digest>> {
-    let (mut levels, mut level) = (Vec::new(), leaves.iter().map(merkle::leaf).collect::<Vec<_>>());
+    let mut levels = Vec::new();
+    let mut level = leaves.iter().map(merkle::leaf).collect::<Vec<_>>();
     while level.len() > 1 {
         let parent = |pair: &[Digest]| pair.get(1).map_or(pair[0], |right| merkle::node(&pair[0], right));
         let parents = level.chunks(2).map(parent).collect();

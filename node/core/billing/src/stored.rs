@@ -41,7 +41,8 @@ pub trait Stored: Serialize + DeserializeOwned {
 
     /// Returns the canonical bytes.
     fn to_bytes(&self) -> Vec<u8> {
-        let (mut bytes, supplement) = (vec![1 + u8::from(self.has_extension())], self.supplement());
+        let mut bytes = vec![1 + u8::from(self.has_extension())];
+        let supplement = self.supplement();
         append(self, &mut bytes);
         if !supplement.is_empty() {
             bytes[0] = SUPPLEMENTED;

@@ -301,7 +301,8 @@ impl Stored for Terms {
             self.tariffs.iter().map(rates).collect(),
             meters.map(|meter| meter.direction).collect(),
         );
-        let ((prefix, rates, directions), mut bytes) = (&all, Vec::new());
+        let (prefix, rates, directions) = &all;
+        let mut bytes = Vec::new();
         if !prefix.is_empty()
             || rates.iter().flatten().any(|rate| !rate.entries.is_empty())
             || directions.iter().any(Option::is_some)

@@ -110,9 +110,10 @@ impl Effect {
     /// Begins to track an attempt, before its request is sent.
     pub(crate) fn begin(&mut self, request: &mut Request<Bytes>, is_simulated: bool) {
         self.earlier = self.is_possible();
-        self.latest = match is_simulated {
-            true => Latest::Simulated,
-            false => Latest::Pooled(capture_connection(request)),
+        self.latest = if is_simulated {
+            Latest::Simulated
+        } else {
+            Latest::Pooled(capture_connection(request))
         };
     }
 

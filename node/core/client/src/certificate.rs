@@ -29,7 +29,8 @@ impl Scope {
         let signed_fields = |reader: BERReader<'_, '_>| {
             reader.read_sequence(|parts| {
                 let fields = items(parts.next())?;
-                let (_algorithm, _signature) = (parts.next().read_der()?, parts.next().read_der()?);
+                let _algorithm = parts.next().read_der()?;
+                let _signature = parts.next().read_der()?;
                 Ok(fields)
             })
         };

@@ -103,9 +103,10 @@ impl Endpoint {
         has_alternative: bool,
     ) -> Result<Result<Reply, SendError>, Error> {
         let factor = 2u32.saturating_pow(self.unanswered.load(Ordering::Relaxed));
-        let timeout = match has_alternative {
-            true => patience.min(SIMULATED_TIMEOUT * factor),
-            false => patience,
+        let timeout = if has_alternative {
+            patience.min(SIMULATED_TIMEOUT * factor)
+        } else {
+            patience
         };
         let Some(response) = simulator.send(&self.address, request, timeout)? else {
             self.unanswered.fetch_add(1, Ordering::Relaxed);
@@ -138,13 +139,13 @@ impl Endpoint {
         }
 
         let response = timeout(first_byte, self.pool.request(request)).await;
-        let response =
-            response
-                .map_err(|_| silent(first_byte))?
-                .map_err(|error| match error.is_connect() {
-                    true => SendError::NotConnected(describe(&error)),
-                    false => SendError::Failed(describe(&error)),
-                })?;
+        let response = response.map_err(|_| silent(first_byte))?.map_err(|error| {
+            if error.is_connect() {
+                SendError::NotConnected(describe(&error))
+            } else {
+                SendError::Failed(describe(&error))
+            }
+        })?;
         *self.silent_at.lock() = None;
 
         let (head, mut coming) = response.into_parts();

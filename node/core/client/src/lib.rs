@@ -268,7 +268,8 @@ impl Client {
             http.headers_mut()
                 .insert(hyper::header::AUTHORIZATION, credentials::bearer(token)?);
         }
-        let (simulator, is_write) = (Simulator::detect(), effect.is_some());
+        let simulator = Simulator::detect();
+        let is_write = effect.is_some();
         if let Some(simulator) = simulator {
             simulator.check_node(endpoint.address())?;
         }

@@ -91,7 +91,8 @@ impl Client {
         let mut asked: FuturesUnordered<_> = (0..self.len())
             .map(|node| async move { (node, self.request(node, request).await) })
             .collect();
-        let (mut results, mut limit) = (vec![None; self.len()], ALL_TIMEOUT);
+        let mut results = vec![None; self.len()];
+        let mut limit = ALL_TIMEOUT;
         while let Ok(Some((node, result))) = timeout_at(started + limit, asked.next()).await {
             results[node] = Some(result?);
             let answers = || results.iter().flatten().flatten().filter(|answer| answer.is_ok());

@@ -93,9 +93,10 @@ impl ApiResponse {
 
         // A proxy's message may be a whole web page. That of a redirect is our own.
         let is_ours = self.now.is_some() || self.code() == "redirect";
-        match is_ours && !self.message().is_empty() {
-            true => format!("{refusal}: {}", self.message()),
-            false => refusal,
+        if is_ours && !self.message().is_empty() {
+            format!("{refusal}: {}", self.message())
+        } else {
+            refusal
         }
     }
 
@@ -140,9 +141,10 @@ impl ApiResponse {
             self.code(),
             self.node
         );
-        match is_outcome_unknown(self.status, self.now) {
-            true => Err(Error::NoAnswer(text)),
-            false => Err(Error::Refused(text)),
+        if is_outcome_unknown(self.status, self.now) {
+            Err(Error::NoAnswer(text))
+        } else {
+            Err(Error::Refused(text))
         }
     }
 }

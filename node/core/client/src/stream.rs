@@ -101,7 +101,8 @@ impl StreamClient {
     /// # Errors
     /// The connection ended: the outcome is unknown.
     pub async fn submit(&self, envelope: &Envelope) -> io::Result<StreamResponse> {
-        let (bytes, mut left) = (Bytes::from(envelope.to_bytes()), PATIENCE);
+        let bytes = Bytes::from(envelope.to_bytes());
+        let mut left = PATIENCE;
         loop {
             let response = self.request(StreamRequest::Envelope(bytes.clone())).await?;
             let Some(wait) = response.retry_after().filter(|wait| *wait <= left) else {
@@ -163,7 +164,9 @@ async fn write<S: AsyncWrite>(
     mut queue: mpsc::Receiver<(StreamRequest, ResponseSender)>,
     open: Open,
 ) {
-    let (mut asked, mut out, mut number) = (Vec::new(), BytesMut::new(), 0u64);
+    let mut asked = Vec::new();
+    let mut out = BytesMut::new();
+    let mut number = 0u64;
     while queue.recv_many(&mut asked, QUEUE).await > 0 {
         // The first request woke this task. Yield, so that other tasks on this thread can add theirs to the batch.
         tokio::task::yield_now().await;

@@ -132,7 +132,8 @@ impl ApiResponse {
 
     /// Like [`ApiResponse::ok`], and decodes the body.
     pub fn parse<T: DeserializeOwned>(self, what: &str) -> Result<T, Error> {
-        let (node, is_write) = (&self.node.clone(), crate::request::is_write(what));
+        let node = &self.node.clone();
+        let is_write = crate::request::is_write(what);
         let body = self.ok(what)?.to_string().into();
         Success {
             body,
@@ -145,7 +146,8 @@ impl ApiResponse {
 
     /// Like [`ApiResponse::done`], and decodes the body.
     pub fn parse_done<T: DeserializeOwned>(self, what: &str) -> Result<T, Error> {
-        let (node, is_write) = (&self.node.clone(), true);
+        let node = &self.node.clone();
+        let is_write = true;
         let body = self.done(what)?.to_string().into();
         Success {
             body,
@@ -178,9 +180,10 @@ impl Success<'_> {
     }
 
     fn undecodable(&self, why: &str) -> Error {
-        match self.is_write {
-            true => Error::NoAnswer(format!("{}: {why}; it may have taken effect", self.what)),
-            false => Error::Impossible(format!("{}: {why}", self.what)),
+        if self.is_write {
+            Error::NoAnswer(format!("{}: {why}; it may have taken effect", self.what))
+        } else {
+            Error::Impossible(format!("{}: {why}", self.what))
         }
     }
 }

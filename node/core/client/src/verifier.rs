@@ -76,10 +76,8 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let (parsed, roots) = (
-            ParsedCertificate::try_from(presented)?,
-            self.roots(presented, intermediates),
-        );
+        let parsed = ParsedCertificate::try_from(presented)?;
+        let roots = self.roots(presented, intermediates);
         verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, self.algorithms.all)?;
         verify_server_name(&parsed, name)?;
         Ok(ServerCertVerified::assertion())

@@ -91,7 +91,8 @@ pub fn decode(token: &str) -> Option<Token> {
             .ok()
             .filter(Value::is_object)
     };
-    let (header, payload) = (json(header)?, json(payload)?);
+    let header = json(header)?;
+    let payload = json(payload)?;
     let ours = header["alg"] == "EdDSA" && header["typ"] == TYP_SEAL;
     let kid = header["kid"].as_str().filter(|_| ours).map(str::to_owned);
     let signature = base64url_decode(signature)

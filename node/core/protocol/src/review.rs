@@ -69,7 +69,8 @@ impl SentContracts {
 
     /// The warning for a contract of the new order that was sent with another status.
     pub fn status_note(&self, contract: &Contract) -> Option<String> {
-        let (id, status) = (&contract.fields.id, &contract.fields.status);
+        let id = &contract.fields.id;
+        let status = &contract.fields.status;
         let mut ids = std::iter::once(id).chain(&contract.version_id);
         let sent = ids.find_map(|id| self.0.get(id.as_str()))?;
         let action = match sent.get("status")?.as_text().filter(|sent| sent != status)? {

@@ -193,7 +193,9 @@ impl File {
                 *path = folder.join(&path);
             }
         }
-        let (mut registers, mut labels, mut places) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let mut registers = Vec::new();
+        let mut labels = BTreeSet::new();
+        let mut places = BTreeSet::new();
         for meter in &self.meter {
             let in_meter = |why| format!("meter {:?}: {why}", meter.id);
             require(

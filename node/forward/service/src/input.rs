@@ -74,7 +74,8 @@ impl Input {
         site: &mut Site,
         report: &mut Report,
     ) -> Result<(i64, When, i64), Invalid> {
-        let (source, newest_ms) = (&self.source, site.newest_ms(self.register));
+        let source = &self.source;
+        let newest_ms = site.newest_ms(self.register);
         let find = |path: &String| payload::find(message, path).ok_or(Invalid::Missing);
         let wh = payload::watt_hours(source.path.as_ref().map_or(Ok(message), find)?, source.unit)?;
         // If the cluster has set the time back, readings must stay as far apart as they arrive, or their energy looks like a jump.
@@ -129,13 +130,13 @@ impl Input {
         let is_ignored = is_stale && arrival == Arrival::Retained;
         if is_stale {
             report.problem("old_first_reading", Some(self.register), 1, || {
-                let fate = match is_ignored {
-                    true => "It is a retained message, and is ignored",
-                    false => {
-                        "The energy since then will be booked into past epochs; check the device's clock"
-                    }
+                let fate = if is_ignored {
+                    "It is a retained message, and is ignored"
+                } else {
+                    "The energy since then will be booked into past epochs; check the device's clock"
                 };
-                let (name, days) = (self.name(), age_ms / DAY_MS);
+                let name = self.name();
+                let days = age_ms / DAY_MS;
                 format!(
                     "{name}: its first reading is {days} day(s) old, from {}. {fate}",
                     show(time_ms)
@@ -156,7 +157,8 @@ impl Input {
     }
 
     fn check_rate(&mut self, time_ms: i64, report: &mut Report) {
-        let (minute, (last_minute, count)) = (time_ms / 60_000, self.rate);
+        let minute = time_ms / 60_000;
+        let (last_minute, count) = self.rate;
         self.rate = (
             minute,
             if minute == last_minute {

@@ -16,7 +16,8 @@ pub(crate) async fn receive(
     mut input: impl AsyncRead + Unpin,
     recorder: &Mutex<Recorder>,
 ) -> Result<(), Error> {
-    let (mut buffer, mut line) = (vec![0; 256 * 1024], Vec::new());
+    let mut buffer = vec![0; 256 * 1024];
+    let mut line = Vec::new();
     loop {
         let length = input
             .read(&mut buffer)

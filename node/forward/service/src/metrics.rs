@@ -27,7 +27,8 @@ pub(crate) async fn serve(address: &str, recorder: Arc<Mutex<Recorder>>) -> Resu
 }
 
 pub(crate) fn render(recorder: &Recorder) -> String {
-    let (report, mut page) = (recorder.report(), Page::default());
+    let report = recorder.report();
+    let mut page = Page::default();
     page.family("messages_total", "Messages received.")
         .sample(&[], report.messages);
     page.family("readings_total", "Readings found in them.")
@@ -69,10 +70,8 @@ pub(crate) fn render(recorder: &Recorder) -> String {
         "The Unix time of a register's newest reading, or 0.",
     );
     for position in recorder.registers() {
-        let (register, newest_ms) = (
-            recorder.site().definition(position),
-            recorder.site().newest_ms(position),
-        );
+        let register = recorder.site().definition(position);
+        let newest_ms = recorder.site().newest_ms(position);
         page.sample(
             &[("meter", &register.meter), ("label", &register.label)],
             newest_ms.unwrap_or(0) / 1_000,

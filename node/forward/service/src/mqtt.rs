@@ -117,7 +117,8 @@ fn options(broker: &Broker, recorder: &Recorder) -> Result<MqttOptions, Error> {
     if url.is_tls {
         let connector = tls::connector(broker)?;
         options.set_socket_connector(move |_, _| {
-            let (connector, url) = (connector.clone(), url.clone());
+            let connector = connector.clone();
+            let url = url.clone();
             async move { tls::connect(connector, url.host.clone(), connect(url).await?).await }
         });
     } else {
@@ -148,7 +149,9 @@ async fn session(
     let needs_probes = recorder.lock().dates_on_arrival();
     let mut cancelled = BTreeSet::new();
     let mut unconfirmed = topics.chunks(TOPICS_PER_REQUEST);
-    let (mut unsaved, mut queue, mut save_at) = (Vec::new(), Queue::default(), Instant::now() + IDLE);
+    let mut unsaved = Vec::new();
+    let mut queue = Queue::default();
+    let mut save_at = Instant::now() + IDLE;
     loop {
         let event = tokio::select! {
             event = events.next() => event.transpose()?,

@@ -48,7 +48,9 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub(crate) fn new(config: &Config, mut site: Site, output: Output) -> Self {
-        let (mut inputs, mut sources, mut topics) = (Vec::new(), Vec::new(), BTreeMap::<_, Topic>::new());
+        let mut inputs = Vec::new();
+        let mut sources = Vec::new();
+        let mut topics = BTreeMap::<_, Topic>::new();
         for source in &config.registers {
             let input = Input::new(source, &mut site);
             let topic = topics.entry(source.topic.clone().into_bytes()).or_default();
@@ -57,7 +59,8 @@ impl Recorder {
             inputs.push(input);
         }
         site.replace_folders(&config.replace_folders);
-        let (mut clock, mut report) = (Clock::new(), Report::default());
+        let mut clock = Clock::new();
+        let mut report = Report::default();
         let started_ms = clock.now().ms;
         for (register, edit) in site.set_sources(&sources, started_ms) {
             report.problem("source_changed", Some(register), 1, || {
@@ -137,9 +140,11 @@ impl Recorder {
             });
         };
         known.is_accounted = true;
-        let (parsed, now) = (payload::parse(payload), self.clock.now());
+        let parsed = payload::parse(payload);
+        let now = self.clock.now();
         for place in &known.inputs {
-            let (input, message) = (&mut self.inputs[*place], parsed.as_ref().map_err(|why| *why));
+            let input = &mut self.inputs[*place];
+            let message = parsed.as_ref().map_err(|why| *why);
             let read = message
                 .and_then(|message| input.read(message, (arrival, now), &mut self.site, &mut self.report));
             match (read, &self.output) {
@@ -215,7 +220,8 @@ impl Recorder {
         for (register, found) in self.site.take_irregularities() {
             let (kind, what) = describe_event(found.event);
             self.problem(kind, Some(register), 20, |site| {
-                let (name, time) = (name(site.definition(register)), show(found.time_ms));
+                let name = name(site.definition(register));
+                let time = show(found.time_ms);
                 format!("{name}: the reading of {} Wh at {time} {what}", found.wh)
             });
         }
@@ -323,7 +329,9 @@ fn describe_edit(edit: &Edit, site: &Site) -> String {
     match edit {
         Edit::Changed(old) => {
             let path = old.path.as_ref().map(|path| format!("`{path}` on "));
-            let (path, topic, unit) = (path.unwrap_or_default(), &old.topic, &old.unit);
+            let path = path.unwrap_or_default();
+            let topic = &old.topic;
+            let unit = &old.unit;
             format!("its source has changed from {path}the topic `{topic}` in {unit}, {BASELINE}")
         }
         Edit::Resumed => format!("its source may have been billed under another name meanwhile, {BASELINE}"),

@@ -84,7 +84,8 @@ impl Report {
         *self.problems.entry(kind).or_default() += 1;
         let (since, count) = self.recent.entry((kind, register)).or_insert((Instant::now(), 0));
         if since.elapsed() > PERIOD {
-            (*since, *count) = (Instant::now(), 0);
+            *since = Instant::now();
+            *count = 0;
         }
         *count += 1;
         if *count <= most {
@@ -121,7 +122,8 @@ impl Report {
         for ((_, meter), waiting) in &self.backlog {
             let (meters, count, since_ms) = groups.entry(&waiting.why).or_insert((Vec::new(), 0, i64::MAX));
             meters.push(meter);
-            (*count, *since_ms) = (*count + waiting.count, waiting.since_ms.min(*since_ms));
+            *count += waiting.count;
+            *since_ms = waiting.since_ms.min(*since_ms);
         }
         groups.into_iter().map(|(why, (meters, count, since_ms))| {
             let meters = if meters.len() > NAMED {

@@ -35,7 +35,8 @@ impl Store {
             TryLockError::WouldBlock => Error::InUse(folder.to_owned()),
             TryLockError::Error(error) => Error::io(folder.display())(error),
         })?;
-        let (path, epoch_ms) = (folder.join(JOURNAL), new.epoch_ms());
+        let path = folder.join(JOURNAL);
+        let epoch_ms = new.epoch_ms();
         let site = match fs::read(&path) {
             Ok(bytes) => Site::restore(&bytes).map_err(|why| Error::Journal(path, why))?,
             Err(error) if error.kind() == ErrorKind::NotFound => new,

@@ -150,7 +150,8 @@ impl Delivery {
         }
         match progress {
             Progress::Sending => {
-                (self.unanswered, self.sent_ms) = (self.unanswered.saturating_add(1), now_ms)
+                self.unanswered = self.unanswered.saturating_add(1);
+                self.sent_ms = now_ms;
             }
             Progress::Booked | Progress::Refused => self.unanswered = self.unanswered.saturating_sub(1),
             Progress::Unneeded if now_ms > self.sent_ms + IN_DOUBT_MS => self.unanswered = 0,
@@ -168,7 +169,8 @@ impl Delivery {
         statements: &[(String, i64)],
         is_separate: &dyn Fn(&str) -> bool,
     ) -> (Plan, i64) {
-        let (mut sums, mut estimates) = (BTreeMap::<&str, i64>::new(), Estimates::default());
+        let mut sums = BTreeMap::<&str, i64>::new();
+        let mut estimates = Estimates::default();
         for (label, drawn) in statements {
             let sum = sums.entry(label).or_default();
             *sum = sum.saturating_add(*drawn);

@@ -26,7 +26,9 @@ impl Shifts {
         epochs.dedup();
         let mut shifts = Vec::new();
         for gap in epochs.chunk_by(|one, next| one + 1 == *next) {
-            let (mut surplus, mut free, mut is_touched) = (0_i128, Vec::new(), false);
+            let mut surplus = 0_i128;
+            let mut free = Vec::new();
+            let mut is_touched = false;
             for &epoch in gap {
                 match due.get(&epoch).copied() {
                     None => surplus += i128::from(self.0[&epoch]),

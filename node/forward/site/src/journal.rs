@@ -94,8 +94,9 @@ pub(crate) fn frames(file: &[u8]) -> Result<(Frame<'_>, Vec<Frame<'_>>), Damaged
     let next = |frame: &Frame<'_>| Frame::at(file, frame.end());
     let appended: Vec<_> = std::iter::successors(next(&snapshot), next).collect();
     let end = appended.last().unwrap_or(&snapshot).end();
-    match (end..file.len()).any(|offset| Frame::at(file, offset).is_some()) {
-        true => Err(Damaged::At(end)),
-        false => Ok((snapshot, appended)),
+    if (end..file.len()).any(|offset| Frame::at(file, offset).is_some()) {
+        Err(Damaged::At(end))
+    } else {
+        Ok((snapshot, appended))
     }
 }

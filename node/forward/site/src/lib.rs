@@ -433,7 +433,8 @@ impl Site {
     /// The mark that must follow a total which is [sent](Plan::Send) with this value, to say which folder booked it.
     #[doc(hidden)]
     pub fn folder_mark(&self, due: &Due, drawn: i64, statements: &[(String, i64)]) -> Option<String> {
-        let (label, folder) = (&self.definition(due.register).label, self.folder_id());
+        let label = &self.definition(due.register).label;
+        let folder = self.folder_id();
         let is_kept = marks::owner(statements, label) == Some(&folder) && sum(statements, label) == drawn;
         (!is_kept && self.registers[due.register].is_marked(due.epoch))
             .then(|| marks::next(statements, label, &folder))

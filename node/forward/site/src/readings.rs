@@ -133,7 +133,8 @@ impl Readings {
     }
 
     pub(crate) fn spread_from(&mut self, time_ms: i64) {
-        (self.spread_from_ms, self.open) = (time_ms, None);
+        self.spread_from_ms = time_ms;
+        self.open = None;
     }
 
     pub(crate) fn first_open(&self) -> i64 {
@@ -212,7 +213,8 @@ impl Readings {
         self.history.thin(self.thinned_ms, epoch_ms);
 
         self.resolution = spread.resolution;
-        let (mut settled, settled_ms) = (spread.readings, self.history.settled_ms());
+        let mut settled = spread.readings;
+        let settled_ms = self.history.settled_ms();
         settled.truncate(settled.partition_point(|reading| Some(reading.time_ms) <= settled_ms));
         let [_, .., last] = settled[..] else {
             return Vec::new();
@@ -254,7 +256,8 @@ impl Readings {
     /// The totals of the open epochs, with the readings in the window.
     pub(crate) fn open(&mut self, definition: &Definition, epoch_ms: i64) -> &Open {
         let open = self.open.take().unwrap_or_else(|| {
-            let (mut history, mut misplaced) = (self.history.clone(), Vec::new());
+            let mut history = self.history.clone();
+            let mut misplaced = Vec::new();
             for sample in &self.window {
                 misplaced.extend(
                     history

@@ -136,7 +136,8 @@ impl Register {
     /// All totals that it still has, and the first epoch that is unfinished.
     fn totals(&mut self, epoch_ms: i64) -> (Vec<(i64, Total)>, i64) {
         let open = self.readings.open(&self.definition, epoch_ms);
-        let (totals, unfinished) = (open.totals.clone(), open.unfinished);
+        let totals = open.totals.clone();
+        let unfinished = open.unfinished;
         let mut totals = self.with_retracted(totals, self.readings.first_open()..i64::MAX);
         totals.extend(self.closed.iter().map(|(epoch, total)| (*epoch, *total)));
         (totals, unfinished)

@@ -34,7 +34,8 @@ pub(crate) fn updates(registers: &[Register], sources: &[(usize, Source)]) -> Ve
             readers.insert(source.place(), register);
         }
     }
-    let (mut updates, mut displaced) = (Vec::new(), BTreeSet::new());
+    let mut updates = Vec::new();
+    let mut displaced = BTreeSet::new();
     for (register, source) in sources {
         let former = readers
             .get(&source.place())

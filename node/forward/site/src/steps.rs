@@ -50,7 +50,8 @@ impl Spreading {
             spread.awaits_step_ms = None;
             let mut is_doubtful = false;
             for run in runs(stretch) {
-                let (first, start) = (run.0[0], spread.readings.len());
+                let first = run.0[0];
+                let start = spread.readings.len();
                 let catch_up = self.catch_up(run, period_ms, spread.resolution);
                 self.add(run, catch_up.is_some(), period_ms, &mut spread);
                 spread.readings[start].is_delayed |= is_doubtful;
@@ -85,7 +86,8 @@ impl Spreading {
 
     /// The reading that ends a standstill with a rise that neither the power limit nor the register's usual steps explain.
     fn catch_up(self, run: Run<'_>, period_ms: Option<i64>, resolution: Option<i128>) -> Option<Reading> {
-        let (last, next) = (run.0.last()?, run.1?);
+        let last = run.0.last()?;
+        let next = run.1?;
         let per_refresh = i128::from(self.max_watts) * i128::from(period_ms.unwrap_or(0)) / 3_600_000;
         let matters = self.is_standstill(run)
             && next.time_ms > self.from_ms
@@ -104,7 +106,8 @@ impl Spreading {
 
     fn add(self, run: Run<'_>, is_catch_up: bool, period_ms: Option<i64>, spread: &mut Spread) {
         let (same, next) = run;
-        let (first, last) = (same[0], same[same.len() - 1]);
+        let first = same[0];
+        let last = same[same.len() - 1];
         let is_coarse = spread.resolution.is_some();
         if next.is_none() && same.len() > 1 && (is_coarse || period_ms.is_some()) {
             spread.awaits_step_ms = Some(first.time_ms);
@@ -160,15 +163,17 @@ impl Spreading {
         let is_single_step = |(same, next): Run<'_>| {
             same.len() > 1 && next.is_some_and(|next| next.value - same[0].value == unit)
         };
-        match runs(stretch).any(is_single_step) {
-            true => Some(unit),
-            false => self.resolution.filter(|known| unit % known == 0),
+        if runs(stretch).any(is_single_step) {
+            Some(unit)
+        } else {
+            self.resolution.filter(|known| unit % known == 0)
         }
     }
 
     /// The time between refreshes, if most of the register's changes end a standstill of that length.
     fn period_of(self, stretch: &[Reading]) -> Option<i64> {
-        let (mut changes, mut lengths) = (0, Vec::new());
+        let mut changes = 0;
+        let mut lengths = Vec::new();
         // The first value may have been shown before the first reading.
         for (same, next) in runs(stretch).skip(1) {
             let Some(next) = next else { break };

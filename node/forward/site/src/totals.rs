@@ -31,21 +31,18 @@ pub(crate) fn by_epoch(readings: &[Reading], epoch_ms: i64, is_fed_in: bool) -> 
     // Each epoch with its energy, and the milliseconds for which that is certain.
     let mut sums: Vec<(i64, i128, i64)> = Vec::new();
     for [from, to] in readings.array_windows().filter(|[_, to]| to.link != Link::Start) {
-        let (advance, length_ms) = (to.value - from.value, to.time_ms - from.time_ms);
-        let (first, last) = (
-            from.time_ms.div_euclid(epoch_ms),
-            (to.time_ms - 1).div_euclid(epoch_ms),
-        );
+        let advance = to.value - from.value;
+        let length_ms = to.time_ms - from.time_ms;
+        let first = from.time_ms.div_euclid(epoch_ms);
+        let last = (to.time_ms - 1).div_euclid(epoch_ms);
         let is_regular =
             to.link == Link::Direct && (advance == 0 || length_ms <= longest_interval_ms(epoch_ms));
         let is_certain =
             !from.is_delayed && !to.is_delayed && to.link != Link::StillZero && (first == last || is_regular);
         let until = |time_ms: i64| advance * i128::from(time_ms - from.time_ms) / i128::from(length_ms);
         for epoch in first..=last {
-            let (start, end) = (
-                from.time_ms.max(epoch * epoch_ms),
-                to.time_ms.min((epoch + 1) * epoch_ms),
-            );
+            let start = from.time_ms.max(epoch * epoch_ms);
+            let end = to.time_ms.min((epoch + 1) * epoch_ms);
             let (_, energy, certain_ms) = sums.pop_if(|sum| sum.0 == epoch).unwrap_or_default();
             sums.push((
                 epoch,

@@ -54,7 +54,8 @@ impl Layout {
         if names.is_empty() {
             return Ok(());
         }
-        let (mut as_columns, mut as_registers) = (self.clone(), self.clone());
+        let mut as_columns = self.clone();
+        let mut as_registers = self.clone();
         for &name in &names {
             let column = Column::Values(Values {
                 label: Some(name.to_owned()),

@@ -50,12 +50,15 @@ fn ends_of(path: &Path, layout: &Layout) -> Option<CounterEnds> {
 fn without_middle(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let length = file.metadata()?.len();
-    let (mut head, mut text) = (BufReader::new(file).take(MOST_BYTES), Vec::new());
+    let mut head = BufReader::new(file).take(MOST_BYTES);
+    let mut text = Vec::new();
     for _ in 0..LINES {
         head.read_until(b'\n', &mut text)?;
     }
     // The later lines may be longer.
-    let (mut rest, taken, mut tail) = (head.into_inner(), text.len() as u64, Vec::new());
+    let mut rest = head.into_inner();
+    let taken = text.len() as u64;
+    let mut tail = Vec::new();
     rest.seek(SeekFrom::Start(length.saturating_sub(2 * taken).max(taken)))?;
     rest.take(2 * taken).read_to_end(&mut tail)?;
     let start = memchr::memrchr_iter(b'\n', &tail)

@@ -237,12 +237,11 @@ fn matches(key: &str, heading: &str) -> bool {
     if !key.contains('*') {
         return key == heading;
     }
-    let (key, heading) = (key.to_lowercase(), heading.to_lowercase());
+    let key = key.to_lowercase();
+    let heading = heading.to_lowercase();
     let mut parts = key.split('*');
-    let (first, last) = (
-        parts.next().unwrap_or_default(),
-        parts.next_back().unwrap_or_default(),
-    );
+    let first = parts.next().unwrap_or_default();
+    let last = parts.next_back().unwrap_or_default();
     let middle = heading
         .strip_prefix(first)
         .and_then(|rest| rest.strip_suffix(last));

@@ -173,7 +173,8 @@ impl Layout {
                 "{path} is still {OPEN:?}: replace that with your answer"
             )));
         }
-        let (keys, negative) = (rest.len(), take_negative(&mut rest)?);
+        let keys = rest.len();
+        let negative = take_negative(&mut rest)?;
         rest.retain(|key, _| !FurtherKeys::NAMES.contains(&key));
         if rest.len() == keys && negative.is_empty() {
             // Parsing the text gives errors with their lines.
@@ -181,7 +182,8 @@ impl Layout {
         }
         let further: FurtherKeys = toml::from_str(text)?;
         let tables = further.table;
-        let (mut accepted, mut denied) = (BTreeSet::new(), BTreeSet::new());
+        let mut accepted = BTreeSet::new();
+        let mut denied = BTreeSet::new();
         match further.accepted {
             None => {}
             Some(Accepted::List(all)) => accepted = all,
@@ -251,9 +253,10 @@ impl Layout {
     /// Which way the negative numbers under a heading flowed, if its entry in `columns` says so.
     pub(crate) fn negative_flow(&self, heading: &str) -> Option<Flow> {
         self.negative.first_key_value()?;
-        let key = match self.options.columns.contains_key(heading) {
-            true => heading,
-            false => self.options.pattern(heading)?,
+        let key = if self.options.columns.contains_key(heading) {
+            heading
+        } else {
+            self.options.pattern(heading)?
         };
         self.negative.get(key).copied()
     }
@@ -299,9 +302,10 @@ check it, and pass it with --layout, or as layout = \"layout.toml\" in a communi
             .take(3)
             .map(|name| format!("the column {name:?} is missing"));
         let changes: Vec<String> = new.chain(gone).collect();
-        match changes.is_empty() {
-            true => changed(line, "the columns are in another order"),
-            false => changed(line, &changes.join(", ")),
+        if changes.is_empty() {
+            changed(line, "the columns are in another order")
+        } else {
+            changed(line, &changes.join(", "))
         }
     }
 }

@@ -17,10 +17,8 @@ impl Study {
     /// Returns the epochs of `count` days starting at `first`, clipped to the meter values.
     pub fn days(&self, first: Date, count: i32) -> Result<Range<u64>, CommunityError> {
         let clock = self.clock();
-        let (start, end) = (
-            clock.begins(first),
-            clock.begins(first.saturating_add(count.days())),
-        );
+        let start = clock.begins(first);
+        let end = clock.begins(first.saturating_add(count.days()));
         let epochs = start.max(self.values.first)..end.min(self.values.end);
         if epochs.is_empty() {
             let [from, until] = [self.values.first, self.values.end].map(|epoch| clock.moment(epoch));

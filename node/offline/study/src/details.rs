@@ -127,7 +127,8 @@ pub(crate) struct Coverage {
 impl Coverage {
     /// Frees what only charts need.
     pub(crate) fn forget_quarters(&mut self) {
-        (self.quarters, self.own_use) = (Vec::new(), Vec::new());
+        self.quarters = Vec::new();
+        self.own_use = Vec::new();
         self.quarter_remainders = Vec::new();
     }
 }

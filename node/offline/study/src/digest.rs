@@ -26,15 +26,18 @@ pub(crate) fn of_bytes(bytes: &[u8]) -> String {
 
 /// Opens a regular file. A pipe or a device might never end.
 pub(crate) fn open(path: &Path) -> io::Result<File> {
-    match path.metadata()?.is_file() {
-        true => File::open(path),
-        false => Err(io::Error::other("not a regular file")),
+    if path.metadata()?.is_file() {
+        File::open(path)
+    } else {
+        Err(io::Error::other("not a regular file"))
     }
 }
 
 /// Reads a file in pieces, so its size does not matter.
 pub(crate) fn of_file(path: &Path) -> io::Result<String> {
-    let (mut file, mut hasher, mut buffer) = (open(path)?, Hasher::default(), vec![0; 1 << 16]);
+    let mut file = open(path)?;
+    let mut hasher = Hasher::default();
+    let mut buffer = vec![0; 1 << 16];
     loop {
         match file.read(&mut buffer) {
             Ok(0) => return Ok(hasher.finish()),

@@ -228,7 +228,8 @@ impl PreparedStudy {
             };
             for epoch in self.values.epochs() {
                 self.values.block(epoch, 1, &mut row);
-                (round.epoch, round.positions) = (epoch, market.open_positions(epoch, &row));
+                round.epoch = epoch;
+                round.positions = market.open_positions(epoch, &row);
                 for (member, prices) in round.prices.iter_mut().enumerate() {
                     let own = market.prices().of_member(member, epoch);
                     *prices = [own.buy, own.sell, own.within];
@@ -252,12 +253,14 @@ impl PreparedStudy {
     }
 
     fn simulate(self, mut progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
-        let (values, count) = (self.values, self.variants.len());
+        let values = self.values;
+        let count = self.variants.len();
         let inputs = Inputs::new(&self.variants[0].community, &values)?;
         // Runs without shifting have their own cache of plans, so that they don't evict the one that the next variant reuses.
         let unshifted = inputs.without_plans();
         let mut fairness = trade::fairness::Fairness::default();
-        let (mut variants, mut headline) = (Vec::<Simulated>::new(), 1);
+        let mut variants = Vec::<Simulated>::new();
+        let mut headline = 1;
         for (index, mut variant) in self.variants.into_iter().enumerate() {
             let within = |error: CommunityError| error.within(&variant.name);
             let (outcome, mut details) = trade::run(&variant.community, &inputs).map_err(within)?;
@@ -306,9 +309,10 @@ impl PreparedStudy {
                     &own.variant.community.currency,
                 )
             };
-            let other = match index > 1 && rank(index) > rank(headline) {
-                true => std::mem::replace(&mut headline, index),
-                false => index,
+            let other = if index > 1 && rank(index) > rank(headline) {
+                std::mem::replace(&mut headline, index)
+            } else {
+                index
             };
             if other >= CHARTED {
                 variants[other].details.coverage.forget_quarters();

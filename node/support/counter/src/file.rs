@@ -100,7 +100,8 @@ fn daily(readings: &[Reading], falls: &[usize]) -> Vec<usize> {
 
 /// The cheapest explanation of readings with rising times. No glitch reaches across one of the `restarts`.
 pub fn explain(readings: &[Reading], max_watts: u64, restarts: &[usize]) -> Vec<Interval> {
-    let (mut intervals, mut last_true) = (Vec::with_capacity(readings.len()), None);
+    let mut intervals = Vec::with_capacity(readings.len());
+    let mut last_true = None;
     for &[start, end] in [&[0], restarts, &[readings.len()]].concat().array_windows() {
         let entries = Vec::from_iter(
             readings[start..end]

@@ -133,7 +133,8 @@ impl<T: Copy> History<T> {
 
     fn insert(&mut self, reading: Reading<T>) -> Result<bool, Event> {
         let place = self.count_until(reading.time_ms - 1);
-        let (before, next) = (self.entries[..place].last(), &self.entries[place]);
+        let before = self.entries[..place].last();
+        let next = &self.entries[place];
         let fits = reading.value <= next.value && before.is_none_or(|before| before.value <= reading.value);
         let is_known = matches!(next.step, Step::Merged(_)) || next.follows_dropped;
         if next.time_ms == reading.time_ms {
@@ -205,7 +206,9 @@ impl<T: Copy> History<T> {
     /// The first break that later readings may well undo, however old it is.
     fn first_doubtful_break(&self, links: &[Option<Link>], newest_ms: i64) -> Option<usize> {
         // The first break since the register last advanced, the first recent one, and the first before a recent long bridge.
-        let (mut stalled, mut recent, mut contested) = (None, None, None);
+        let mut stalled = None;
+        let mut recent = None;
+        let mut contested = None;
         let mut last = &self.entries[self.settled.saturating_sub(1)];
         for (place, entry) in self.entries.iter().enumerate().skip(self.settled.max(1)) {
             let (Some(link), age_ms) = (links[place], newest_ms - entry.time_ms) else {
@@ -238,12 +241,13 @@ impl<T: Copy> History<T> {
         let count = count.max(self.settled);
         // A glitch that reaches beyond the old readings stays whole, since a part of it could be explained otherwise.
         let is_undecided = |place: usize| links[place..].iter().flatten().next() == Some(&Link::Start);
-        let end = match old < links.len() && is_undecided(old) {
-            true => old,
-            false => links[..old.max(count)]
+        let end = if old < links.len() && is_undecided(old) {
+            old
+        } else {
+            links[..old.max(count)]
                 .iter()
                 .rposition(Option::is_some)
-                .unwrap_or(0),
+                .unwrap_or(0)
         };
         self.entries = thin::without(&self.entries, links, |place| {
             place < end && links[place].is_none()

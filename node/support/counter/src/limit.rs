@@ -59,7 +59,8 @@ pub(crate) fn earliest_times<T>(entries: &[Entry<T>], limit: Limit) -> Vec<i64> 
     // The time of the last reading that wasn't delayed.
     let mut dated_ms = entries.first().map_or(0, |first| first.time_ms);
     // When the current value was first read, and how long before that it may have appeared.
-    let (mut first_ms, mut unseen_ms) = (dated_ms, 0);
+    let mut first_ms = dated_ms;
+    let mut unseen_ms = 0;
     // The greatest age of a repeated value. Without this bound, a long idle time would excuse any jump.
     let mut longest_ms = LONGEST_REFRESH_MS;
     // The age that any value may have, since the register has proved to be refreshed so rarely.
@@ -78,12 +79,14 @@ pub(crate) fn earliest_times<T>(entries: &[Entry<T>], limit: Limit) -> Vec<i64> 
                 refresh_ms = (before_ms - first_ms).max(refresh_ms).min(HOUR_MS);
             }
             longest_ms = LONGEST_REFRESH_MS.max(2 * (dated_ms - first_ms));
-            (first_ms, unseen_ms) = (dated_ms, (dated_ms - before_ms).min(HOUR_MS));
+            first_ms = dated_ms;
+            unseen_ms = (dated_ms - before_ms).min(HOUR_MS);
         }
         // A 0 is the commonest false value, and the rise from it to the true one must not pass for energy.
-        let shown_ms = match entry.value == 0 || first_ms == dated_ms {
-            true => dated_ms,
-            false => (first_ms - unseen_ms).max(dated_ms - longest_ms),
+        let shown_ms = if entry.value == 0 || first_ms == dated_ms {
+            dated_ms
+        } else {
+            (first_ms - unseen_ms).max(dated_ms - longest_ms)
         };
         since_ms.push(shown_ms.min(dated_ms - refresh_ms));
     }

@@ -99,8 +99,10 @@ pub(crate) fn cheapest<T: Copy>(pieces: &Pieces<'_, T>) -> (Vec<(Range<usize>, L
 impl<T: Copy> Search<'_, T> {
     /// Finds the paths through a piece. The one to its last reading comes last.
     fn add(&mut self, piece: usize) {
-        let (pieces, range) = (self.pieces, self.pieces.range(piece));
-        let (low, high) = (pieces.value(range.start), pieces.value(range.end - 1));
+        let pieces = self.pieces;
+        let range = self.pieces.range(piece);
+        let low = pieces.value(range.start);
+        let high = pieces.value(range.end - 1);
         let rises_over_glitch = piece >= 2 && {
             let earlier = pieces.range(piece - 2).end - 1;
             pieces.value(earlier) < low && pieces.is_plausible(earlier, range.start)
@@ -117,7 +119,8 @@ impl<T: Copy> Search<'_, T> {
         }
         for last in self.exits(&range).into_iter().rev() {
             let extend = |arrival: &Path| {
-                let (mut path, rise) = (*arrival, pieces.value(last) - pieces.value(arrival.first));
+                let mut path = *arrival;
+                let rise = pieces.value(last) - pieces.value(arrival.first);
                 path.cost.truths.0.0 += self.rises[last] - self.rises[arrival.first];
                 path.cost.truths.0.1 += last + 1 - arrival.first;
                 path.cost.energy += rise;
@@ -139,8 +142,10 @@ impl<T: Copy> Search<'_, T> {
 
     /// Decides whether a later break continues the path through this piece, or passes over the piece and so drops its energy.
     fn update_breakable(&mut self, piece: usize) {
-        let (pieces, range) = (self.pieces, self.pieces.range(piece));
-        let (whole, is_brief) = (self.paths.len() - 1, self.is_brief(&range));
+        let pieces = self.pieces;
+        let range = self.pieces.range(piece);
+        let whole = self.paths.len() - 1;
+        let is_brief = self.is_brief(&range);
         // What is shown between two faults in quick succession is more likely a part of them than a meter that counts.
         let is_doubtful = match piece.checked_sub(1).map(|cut| pieces.cuts[cut].1) {
             Some(Cut::Jump) => is_brief || pieces.duration_ms(&range) < HOUR_MS,
@@ -157,7 +162,8 @@ impl<T: Copy> Search<'_, T> {
 
     /// Whether a piece seems to show tenfold values, so that it would count tenfold energy. Such values may jump or step back on their way.
     fn is_tenfold(&self, piece: usize) -> bool {
-        let (pieces, range) = (self.pieces, self.pieces.range(piece));
+        let pieces = self.pieces;
+        let range = self.pieces.range(piece);
         // True readings look like this during a glitch that shows a tenth, which must have time to end before they are settled.
         if piece == 0 || pieces.duration_ms(&range) >= DAY_MS / 2 {
             return false;
@@ -175,7 +181,8 @@ impl<T: Copy> Search<'_, T> {
 
     /// The path that begins a stretch with a piece, or with which the first piece continues the anchor's.
     fn break_into(&self, piece: usize) -> Path {
-        let (pieces, first) = (self.pieces, self.pieces.range(piece).start);
+        let pieces = self.pieces;
+        let first = self.pieces.range(piece).start;
         let mut path = Path {
             piece,
             first,
@@ -192,7 +199,8 @@ impl<T: Copy> Search<'_, T> {
             path.has_advanced = start.unwrap_or(&pieces.entries[0]).value < pieces.value(first);
             return path;
         }
-        (path.before, path.link) = (Some(self.breakable), Link::Start);
+        path.before = Some(self.breakable);
+        path.link = Link::Start;
         path.cost = self.paths[self.breakable].cost;
         path.cost.breaks += 1;
         path.cost.truths.0.0 += 1;
@@ -203,7 +211,8 @@ impl<T: Copy> Search<'_, T> {
     fn leap_into(&self, piece: usize) -> Option<Path> {
         let (first, cut) = self.pieces.cuts[piece - 1];
         let mut path = self.continued(self.paths.len() - 1, piece, first);
-        (path.link, path.cost.leaps) = (Link::Direct, path.cost.leaps + 1);
+        path.link = Link::Direct;
+        path.cost.leaps += 1;
         (cut == Cut::Leap).then_some(path)
     }
 
@@ -226,7 +235,8 @@ impl<T: Copy> Search<'_, T> {
 
     /// The readings of a piece that can be its first true one, in order.
     fn entrances(&self, piece: usize) -> Vec<usize> {
-        let (pieces, range) = (self.pieces, self.pieces.range(piece));
+        let pieces = self.pieces;
+        let range = self.pieces.range(piece);
         let rises =
             (range.start + 1..range.end).filter(|place| pieces.value(*place) > pieces.value(place - 1));
         let few = rises
@@ -249,7 +259,8 @@ impl<T: Copy> Search<'_, T> {
 
     /// The cheapest path that reaches a reading by a bridge.
     fn bridge_to(&mut self, piece: usize, first: usize) -> Option<Path> {
-        let (value, mut best) = (self.pieces.value(first), None::<Path>);
+        let value = self.pieces.value(first);
+        let mut best = None::<Path>;
         let mut steps = 0;
         let nearest = self
             .by_value
@@ -273,7 +284,9 @@ impl<T: Copy> Search<'_, T> {
 
     /// Whether the readings between the end of one path and the last run of another can all be false.
     fn can_bridge(&self, from: &Path, to: &Path, steps: &mut usize) -> bool {
-        let (pieces, last, first) = (self.pieces, from.last, to.first);
+        let pieces = self.pieces;
+        let last = from.last;
+        let first = to.first;
         let [is_tail_false, is_head_false] = [
             last + 1 < pieces.range(from.piece).end,
             first > pieces.range(to.piece).start,
@@ -315,8 +328,10 @@ impl<T: Copy> Search<'_, T> {
 
     /// Whether a piece can be a glitch between two true readings.
     fn can_be_false(&self, piece: usize, before: usize, after: usize) -> bool {
-        let (pieces, range) = (self.pieces, self.pieces.range(piece));
-        let (first, last) = (range.start, range.end - 1);
+        let pieces = self.pieces;
+        let range = self.pieces.range(piece);
+        let first = range.start;
+        let last = range.end - 1;
         // Whether the piece is too low, fitting or too high for the reading before it, and for the one after it.
         let start = if pieces.value(first) < pieces.value(before) {
             Ordering::Less
@@ -351,10 +366,8 @@ impl<T: Copy> Search<'_, T> {
 
     /// Whether readings have few values, and are few themselves or span less than an hour.
     fn is_brief(&self, range: &Range<usize>) -> bool {
-        let (entries, duration_ms) = (
-            &self.pieces.entries[range.clone()],
-            self.pieces.duration_ms(range),
-        );
+        let entries = &self.pieces.entries[range.clone()];
+        let duration_ms = self.pieces.duration_ms(range);
         let is_thinned = || {
             entries[1..]
                 .iter()

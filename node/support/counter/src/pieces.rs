@@ -79,7 +79,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
 
     /// Whether the register can have advanced from one reading to a later one.
     pub(crate) fn is_plausible(&self, from: usize, to: usize) -> bool {
-        let (low, high) = (self.value(from), &self.entries[to]);
+        let low = self.value(from);
+        let high = &self.entries[to];
         low <= high.value
             && self
                 .limit
@@ -97,8 +98,10 @@ impl<'a, T: Copy> Pieces<'a, T> {
     /// The rises within the power limit that may be the other end of a fall's glitch. The fall either ends a spike, which began with a rise
     /// in the piece before it, or begins a dip, which ends with one or more rises in the piece after it.
     fn mirrors_of(&self, fall: usize) -> Vec<(usize, Cut)> {
-        let (before, mut after) = (self.range(fall), self.range(fall + 1));
-        let (top, bottom) = (self.value(before.end - 1), self.value(after.start));
+        let before = self.range(fall);
+        let mut after = self.range(fall + 1);
+        let top = self.value(before.end - 1);
+        let bottom = self.value(after.start);
         let later = self.levels(fall + 1..=self.cuts.len(), |range| range.start);
         let after_spike = later.filter(|level| (1..top).contains(level)).max();
         let earlier = self.levels((0..=fall).rev(), |range| range.end - 1);
@@ -181,9 +184,10 @@ impl<'a, T: Copy> Pieces<'a, T> {
             // After a fall to less than half, a rise by half of that fall is never energy. In doubt, this counts less.
             let is_rebound = 2 * first < level && self.value(place - 1) < level;
             let is_leap = || 10 * rise >= 9 * fall && self.stands_out(place, piece, fall);
-            match is_rebound {
-                true => Some((place, Cut::Rebound)),
-                false => is_leap().then_some((place, Cut::Leap)),
+            if is_rebound {
+                Some((place, Cut::Rebound))
+            } else {
+                is_leap().then_some((place, Cut::Leap))
             }
         })
     }
@@ -210,7 +214,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
     }
 
     fn power(&self, place: usize) -> f64 {
-        let (from, to) = (&self.entries[place - 1], &self.entries[place]);
+        let from = &self.entries[place - 1];
+        let to = &self.entries[place];
         (to.value - from.value) as f64 / (to.time_ms - from.time_ms) as f64
     }
 }

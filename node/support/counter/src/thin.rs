@@ -12,7 +12,8 @@ const LEAPS: usize = 2;
 
 /// The positions of the readings of each period within a range.
 pub(crate) fn periods<T>(entries: &[Entry<T>], range: Range<usize>, period_ms: i64) -> Vec<Range<usize>> {
-    let (mut periods, mut start) = (Vec::new(), range.start);
+    let mut periods = Vec::new();
+    let mut start = range.start;
     while let [first, rest @ ..] = &entries[start..range.end] {
         let left_ms = period_ms - first.time_ms.rem_euclid(period_ms);
         let is_within = |entry: &&Entry<T>| entry.time_ms - first.time_ms < left_ms;
@@ -31,7 +32,8 @@ pub(crate) fn merged<T: Copy>(
     period_ms: i64,
 ) -> Vec<Entry<T>> {
     let entries = pieces.entries;
-    let (mut is_needed, mut is_cut) = (vec![true; entries.len()], vec![false; entries.len()]);
+    let mut is_needed = vec![true; entries.len()];
+    let mut is_cut = vec![false; entries.len()];
     for period in periods.iter().filter(|period| period.len() > 2) {
         is_needed[period.start + 1..period.end - 1].fill(false);
     }
@@ -65,7 +67,8 @@ pub(crate) fn merged<T: Copy>(
     }
 
     let end = periods.last().map_or(0, |period| period.end);
-    let (mut kept, mut rises) = (Vec::with_capacity(entries.len()), None);
+    let mut kept = Vec::with_capacity(entries.len());
+    let mut rises = None;
     for (place, mut entry) in entries.iter().copied().enumerate() {
         if (pieces.anchor + 1..end).contains(&place) && !is_cut[place] {
             let sum = entry
@@ -109,7 +112,9 @@ pub(crate) fn without<T: Copy>(
     links: &[Option<Link>],
     is_dropped: impl Fn(usize) -> bool,
 ) -> Vec<Entry<T>> {
-    let (mut kept, mut last, mut has_break) = (Vec::with_capacity(entries.len()), 0, false);
+    let mut kept = Vec::with_capacity(entries.len());
+    let mut last = 0;
+    let mut has_break = false;
     for (place, mut entry) in entries.iter().copied().enumerate() {
         has_break |= links[place] == Some(Link::Start);
         if is_dropped(place) {
@@ -119,7 +124,8 @@ pub(crate) fn without<T: Copy>(
             let is_linked = links[last].is_some() && !has_break;
             entry.follow_dropped(links[place].filter(|_| is_linked), &entries[last]);
         }
-        (last, has_break) = (place, false);
+        last = place;
+        has_break = false;
         kept.push(entry);
     }
     kept
@@ -128,7 +134,8 @@ pub(crate) fn without<T: Copy>(
 /// Which readings must go for each period to be no longer crowded.
 pub(crate) fn surplus(links: &[Option<Link>], periods: &[Range<usize>]) -> Vec<bool> {
     // A reading that a break passes over may yet prove to be the first true one after it, so the earliest ones stay.
-    let (mut is_undecided, mut is_break) = (vec![false; links.len()], false);
+    let mut is_undecided = vec![false; links.len()];
+    let mut is_break = false;
     for (place, link) in links.iter().enumerate().rev() {
         is_break = link.map_or(is_break, |link| link == Link::Start);
         is_undecided[place] = is_break && link.is_none();

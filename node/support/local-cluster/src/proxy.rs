@@ -71,7 +71,8 @@ impl Proxy {
                     tokio::time::sleep(Duration::from_millis(50)).await;
                     continue;
                 };
-                let (proxy, target) = (proxy.clone(), target.clone());
+                let proxy = proxy.clone();
+                let target = target.clone();
                 // Its errors are those of a connection that broke: its ends notice themselves.
                 tokio::spawn(async move { drop(proxy.forward(to, inbound, &target).await) });
             }
@@ -170,7 +171,8 @@ impl Proxy {
             self.0.lock().invalid += 1;
             return Err(io::Error::other("not raft's hello"));
         }
-        let (mut there, mut back) = (self.link(from, to), self.link(to, from));
+        let mut there = self.link(from, to);
+        let mut back = self.link(to, from);
         // Read before the refusals, so that a concurrent `disconnect` either refuses this connection or resets it.
         let resets = (there.borrow().resets.0, back.borrow().resets.0);
         if there.borrow_and_update().refusals > 0 {

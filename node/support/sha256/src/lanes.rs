@@ -18,7 +18,9 @@ type Words = [u32; LANES];
 
 /// The first 32 fractional bits of the cube roots of the first 64 primes.
 const ROUND_CONSTANTS: [u32; 64] = {
-    let (mut constants, mut found, mut number) = ([0; 64], 0, 2_u128);
+    let mut constants = [0; 64];
+    let mut found = 0;
+    let mut number = 2_u128;
     while found < 64 {
         let mut divisor = 2;
         while !number.is_multiple_of(divisor) {
@@ -35,7 +37,8 @@ const ROUND_CONSTANTS: [u32; 64] = {
 
 /// The cube root of a number below 2^120, rounded down.
 const fn cube_root(number: u128) -> u128 {
-    let (mut root, mut bit) = (0_u128, 1 << 39);
+    let mut root = 0_u128;
+    let mut bit = 1 << 39;
     while bit > 0 {
         if (root | bit).pow(3) <= number {
             root |= bit;
@@ -131,7 +134,8 @@ fn compress(state: &mut [Words; 8], schedule: &mut [Words; 64]) {
     }
     for at in 16 * LANES..64 * LANES {
         let earlier = |rounds: usize| words[at - rounds * LANES];
-        let (x, y) = (earlier(15), earlier(2));
+        let x = earlier(15);
+        let y = earlier(2);
         words[at] = (x.rotate_right(7) ^ x.rotate_right(18) ^ (x >> 3))
             .wrapping_add(y.rotate_right(17) ^ y.rotate_right(19) ^ (y >> 10))
             .wrapping_add(earlier(7))

@@ -27,9 +27,10 @@ enum Backend {
 impl Sha256 {
     /// Starts an empty message.
     pub fn new() -> Sha256 {
-        Sha256(match has_sha_instructions() {
-            true => Backend::Sha2(sha2::Sha256::new()),
-            false => Backend::Ring(Context::new(&SHA256)),
+        Sha256(if has_sha_instructions() {
+            Backend::Sha2(sha2::Sha256::new())
+        } else {
+            Backend::Ring(Context::new(&SHA256))
         })
     }
 
@@ -74,9 +75,10 @@ impl fmt::Debug for Sha256 {
 }
 
 fn digest(bytes: &[u8]) -> [u8; 32] {
-    match has_sha_instructions() {
-        true => sha2::Sha256::digest(bytes).into(),
-        false => to_array(&ring::digest::digest(&SHA256, bytes)),
+    if has_sha_instructions() {
+        sha2::Sha256::digest(bytes).into()
+    } else {
+        to_array(&ring::digest::digest(&SHA256, bytes))
     }
 }
 
@@ -85,9 +87,10 @@ fn digest(bytes: &[u8]) -> [u8; 32] {
 /// This is for messages of a few blocks. With SHA instructions, copying those into a hasher costs as much as hashing them.
 #[inline]
 pub fn digest_in_place(blocks: &mut [[u8; 64]], length: usize) -> [u8; 32] {
-    match has_sha_instructions() {
-        true => pad_and_compress(blocks, length),
-        false => digest(&blocks.as_flattened()[..length]),
+    if has_sha_instructions() {
+        pad_and_compress(blocks, length)
+    } else {
+        digest(&blocks.as_flattened()[..length])
     }
 }
 
@@ -101,11 +104,10 @@ pub fn digest_many<'a>(messages: &'a [&[u8]]) -> impl Iterator<Item = [u8; 32]> 
     messages.chunks(LANES).flat_map(|messages| {
         let blocks = || messages.iter().map(|message| lanes::block_count(message));
         let fills_half = 2 * blocks().sum::<usize>() >= LANES * blocks().max().unwrap_or(0);
-        let digests = match fills_half && uses_lanes() {
-            true => lanes::digest(messages),
-            false => {
-                std::array::from_fn(|lane| messages.get(lane).map_or([0; 32], |message| digest(message)))
-            }
+        let digests = if fills_half && uses_lanes() {
+            lanes::digest(messages)
+        } else {
+            std::array::from_fn(|lane| messages.get(lane).map_or([0; 32], |message| digest(message)))
         };
         digests.into_iter().take(messages.len())
     })

@@ -78,7 +78,8 @@ impl Concatenation {
 
 /// A column chunk that has moved `by` bytes. Page indexes hold offsets of their own, so they are left out.
 fn shifted(column: ColumnChunkMetaData, by: i64, indexed: &str) -> Result<ColumnChunkMetaData, ParquetError> {
-    let (data, dictionary) = (column.data_page_offset(), column.dictionary_page_offset());
+    let data = column.data_page_offset();
+    let dictionary = column.dictionary_page_offset();
     let is_indexed = column.column_descr().name() == indexed;
     let column = column
         .into_builder()
@@ -89,8 +90,9 @@ fn shifted(column: ColumnChunkMetaData, by: i64, indexed: &str) -> Result<Column
         .set_column_index_offset(None)
         .set_column_index_length(None)
         .clear_page_encoding_stats();
-    match is_indexed {
-        true => column.build(),
-        false => column.clear_statistics().build(),
+    if is_indexed {
+        column.build()
+    } else {
+        column.clear_statistics().build()
     }
 }

@@ -220,7 +220,8 @@ pub fn shared_texts(values: &[&[u8]]) -> Vec<Text> {
 fn split<T>(values: impl Iterator<Item = Option<T>>) -> (Vec<T>, Vec<i16>) {
     // Allocated once: growing would copy the values.
     let rows = values.size_hint().0;
-    let (mut some, mut present) = (Vec::with_capacity(rows), Vec::with_capacity(rows));
+    let mut some = Vec::with_capacity(rows);
+    let mut present = Vec::with_capacity(rows);
     for value in values {
         present.push(i16::from(value.is_some()));
         some.extend(value);
@@ -302,11 +303,12 @@ impl Table {
         let (read, _, _) = reader
             .read_records(rows, present, None, values)
             .map_err(io::Error::other)?;
-        match read == rows {
-            true => Ok(()),
-            false => Err(io::Error::other(format!(
+        if read == rows {
+            Ok(())
+        } else {
+            Err(io::Error::other(format!(
                 "column `{name}` has fewer values than its row group has rows"
-            ))),
+            )))
         }
     }
 
@@ -337,7 +339,8 @@ impl Table {
 
     /// One group's part of such a column.
     pub fn optional_texts_in(&self, name: &str, group: usize) -> io::Result<Vec<Option<Text>>> {
-        let (mut present, mut values) = (Vec::new(), Vec::new());
+        let mut present = Vec::new();
+        let mut values = Vec::new();
         self.read::<ByteArrayType>(name, group, Some(&mut present), &mut values)?;
         let mut values = values.into_iter();
         Ok(present

@@ -59,7 +59,9 @@ impl fmt::Display for Reported {
 /// in the same journal, are skipped. So are rebookings: under rules 2, closing an epoch reverses each statement that was booked against
 /// a different upstream than the epoch's, and books it again.
 pub fn reported<'a>(asset: &str, statements: &'a [Value]) -> Vec<(&'a str, &'a Value)> {
-    let (mut reported, mut reversed, mut zero_energy_co2) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut reported = Vec::new();
+    let mut reversed = Vec::new();
+    let mut zero_energy_co2 = BTreeMap::new();
     for statement in statements {
         let is_own = statement["kind"] == "metered" && statement["meter"] == *asset;
         let Some(label) = statement["label"].as_str().filter(|_| is_own) else {

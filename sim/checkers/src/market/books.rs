@@ -177,7 +177,8 @@ pub(super) fn check_read(node: u64, read: &MarketRead, results: &Results, violat
             let logged = clearing.map(book_json).unwrap_or_default();
             let shown = json!({"price": body["price"], "volume": body["volume"], "orders": body["orders"]});
             if shown != logged {
-                let (epoch, difference) = (&body["epoch"], difference(&shown, &logged));
+                let epoch = &body["epoch"];
+                let difference = difference(&shown, &logged);
                 violations.require(
                     2,
                     false,

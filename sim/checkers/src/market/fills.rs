@@ -40,7 +40,9 @@ fn check_limits(clearing: &Clearing, violations: &mut Violations) {
         let holds = (0..=order.energy).contains(&energy)
             && order.sign() * price <= order.sign() * order.price
             && (1_000 * payment - order.sign() * energy * price).abs() <= rounding;
-        let (side, ordered, limit) = (order.side(), order.energy, order.price);
+        let side = order.side();
+        let ordered = order.energy;
+        let limit = order.price;
         let what = format_args!(
             "in {clearing}, the {side} of {asset} for {ordered} Wh at {limit} trades {energy} Wh at {price} and pays {payment}"
         );
@@ -49,7 +51,9 @@ fn check_limits(clearing: &Clearing, violations: &mut Violations) {
 }
 
 fn check_sums(clearing: &Clearing, violations: &mut Violations) {
-    let (mut bought, mut sold, mut paid) = (0, 0, 0);
+    let mut bought = 0;
+    let mut sold = 0;
+    let mut paid = 0;
     for position in &clearing.positions {
         let orders = position.placed.orders.iter().zip(&position.results);
         let energy: i128 = orders.map(|(order, filled)| order.sign() * filled.energy).sum();
@@ -60,9 +64,12 @@ fn check_sums(clearing: &Clearing, violations: &mut Violations) {
             holds,
             format_args!("the fill of {} is not the sum of its orders'", position.placed),
         );
-        (bought, sold, paid) = (bought + energy.max(0), sold - energy.min(0), paid + payment);
+        bought += energy.max(0);
+        sold -= energy.min(0);
+        paid += payment;
     }
-    let (volume, surplus) = (clearing.volume, clearing.surplus);
+    let volume = clearing.volume;
+    let surplus = clearing.surplus;
     let holds = [bought, sold, paid] == [volume, volume, surplus]
         && (surplus == 0 || clearing.terms.kind != "uniform");
     let what = format_args!(

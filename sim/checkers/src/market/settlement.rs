@@ -94,8 +94,11 @@ fn check_billed_once(
     settled: &[&Clearing],
     violations: &mut Violations,
 ) {
-    let (member, sign, filled) = (&fill.placed.asset, fill.bought.signum(), fill.bought.abs());
-    let (epoch, delivered) = (sealed.epoch, sealed.delivered(fill));
+    let member = &fill.placed.asset;
+    let sign = fill.bought.signum();
+    let filled = fill.bought.abs();
+    let epoch = sealed.epoch;
+    let delivered = sealed.delivered(fill);
     let subject = format_args!(
         "in epoch {epoch}, {delivered} Wh of the {filled} Wh that {member} traded are delivered"
     );
@@ -121,9 +124,12 @@ fn check_billed_once(
         .contracts
         .iter()
         .filter(|trade| !trade.is_firm && sealed.traded(trade).0 > 0);
-    let same_side = by_need.map(|trade| match trade.owner_sells == (sign < 0) {
-        true => &trade.owner,
-        false => &trade.partner,
+    let same_side = by_need.map(|trade| {
+        if trade.owner_sells == (sign < 0) {
+            &trade.owner
+        } else {
+            &trade.partner
+        }
     });
     for asset in same_side
         .filter(|asset| sealed.is_at_or_below(member, asset))
@@ -144,7 +150,8 @@ fn check_billed_once(
 
 /// A sale is at most what meters fed in, and from rules 5 on what contracts delivered, at or below its member. Purchases mirror this.
 fn check_sources(sealed: &SealedEpoch, fill: &Position, violations: &mut Violations) {
-    let (member, delivered) = (&fill.placed.asset, sealed.delivered(fill));
+    let member = &fill.placed.asset;
+    let delivered = sealed.delivered(fill);
     let sources = sealed.statements.iter().filter_map(|s| {
         let (from, to, energy, _) = s.counts();
         let (meter, party) = if fill.bought < 0 { (from, to) } else { (to, from) };
@@ -155,7 +162,8 @@ fn check_sources(sealed: &SealedEpoch, fill: &Position, violations: &mut Violati
         };
         sealed.is_at_or_below(asset, member).then_some(energy)
     });
-    let (available, epoch) = (sources.sum::<i128>(), sealed.epoch);
+    let available = sources.sum::<i128>();
+    let epoch = sealed.epoch;
     violations.require(
         8,
         delivered <= available,
@@ -170,7 +178,8 @@ fn check_needless_imbalance(
     settled: &[&Clearing],
     violations: &mut Violations,
 ) {
-    let (member, epoch) = (&fill.placed.asset, sealed.epoch);
+    let member = &fill.placed.asset;
+    let epoch = sealed.epoch;
     let is_above = |side: &String| side != member && sealed.is_at_or_below(member, side);
     let excuses = |trade: &Trade| {
         !sealed.contracts_back_fills
@@ -181,10 +190,8 @@ fn check_needless_imbalance(
     if sealed.contracts.iter().any(excuses) || sealed.supplies_market(member, settled) {
         return;
     }
-    let (imbalance, supplied) = (
-        fill.bought.abs() - sealed.delivered(fill),
-        sealed.supplied(member),
-    );
+    let imbalance = fill.bought.abs() - sealed.delivered(fill);
+    let supplied = sealed.supplied(member);
     violations.require(
         11,
         imbalance == 0 || fill.bought.signum() * supplied <= 0,
@@ -193,7 +200,9 @@ fn check_needless_imbalance(
 }
 
 fn check_unbacked(sealed: &SealedEpoch, fill: &Position, clearing: &Clearing, violations: &mut Violations) {
-    let (member, delivered, filled) = (&fill.placed.asset, sealed.delivered(fill), fill.bought.abs());
+    let member = &fill.placed.asset;
+    let delivered = sealed.delivered(fill);
+    let filled = fill.bought.abs();
     let unbacked = filled - delivered;
     let charged = sealed
         .imbalances

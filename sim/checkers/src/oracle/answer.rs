@@ -282,7 +282,8 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
         Action::SetDirection { meter, .. } if meter == model::ROOT => refused("root_is_no_meter"),
         Action::SetDirection { meter, .. } if !oracle.known(meter) => refused("unknown_asset"),
         Action::SetDirection { meter, fed_in } => {
-            let (from, to) = (None, fed_in.then(|| model::ROOT.to_owned()));
+            let from = None;
+            let to = fed_in.then(|| model::ROOT.to_owned());
             oracle.directions.insert(meter.clone(), Rule { from, to });
             Answer::Done
         }
@@ -319,7 +320,9 @@ fn set_totals(oracle: &mut Oracle, totals: &[Settlement]) -> Answer {
             return refused("out_of_range");
         }
     }
-    let (mut statements, mut booked, mut late) = (0, 0, 0);
+    let mut statements = 0;
+    let mut booked = 0;
+    let mut late = 0;
     for s in totals {
         let drawn = Mix {
             energy: s.consumption.into(),

@@ -158,7 +158,8 @@ impl Book {
             Body::Envelopes(envelopes) => {
                 for envelope in &envelopes {
                     let answered = self.envelope(index, envelope, &mut applied);
-                    let (signer, action) = (&envelope.signer, &envelope.action);
+                    let signer = &envelope.signer;
+                    let action = &envelope.action;
                     if answered.let_in && self.view().is_limited(signer, action) {
                         self.parties
                             .usage
@@ -334,7 +335,8 @@ impl Book {
         let Some(cluster) = &self.cluster else {
             return Err("no_genesis".into());
         };
-        let (signer, view) = (&envelope.signer, self.view());
+        let signer = &envelope.signer;
+        let view = self.view();
         let is_signed = || {
             let message = [b"gridseal/envelope/v1\0", &cluster[..], &envelope.signed].concat();
             digest::verifies(signer, &message, &envelope.signature)
@@ -412,10 +414,8 @@ impl Book {
         {
             return Answer::Refused(code);
         }
-        let (lapsing, rules) = (
-            self.view().lapsing(&allowed.author, &envelope.action),
-            self.oracle.in_force,
-        );
+        let lapsing = self.view().lapsing(&allowed.author, &envelope.action);
+        let rules = self.oracle.in_force;
         let has_metering = self.parties.grants.iter().any(|grant| grant.role == "metering");
         self.oracle.fixes_directions = rules > Rules::Two && (self.parties.joint || has_metering);
         let mut answer = match &allowed.action {
@@ -483,10 +483,8 @@ impl Book {
 
     /// Executes an action that may be deferred, or brought forward.
     fn execute_with_deferral(&mut self, index: u64, allowed: &Allowed, applied: &mut Applied) -> Answer {
-        let (later, next) = (
-            allowed.deferral.as_ref().map(|(_, from)| *from),
-            self.now / self.oracle.clock.1 + 1,
-        );
+        let later = allowed.deferral.as_ref().map(|(_, from)| *from);
+        let next = self.now / self.oracle.clock.1 + 1;
         match (&allowed.action, allowed.action.items()) {
             (Action::Confirm { contract, .. }, _) if later.is_some() => self
                 .oracle
@@ -776,9 +774,10 @@ impl Book {
             .values()
             .flat_map(|block| &block.voters)
             .any(|config| config == voters);
-        match (are_current || are_of_a_block) && self.parties.admins.iter().eq(admins) {
-            true => Answer::Done,
-            false => Answer::Refused("not_in_force".to_owned()),
+        if (are_current || are_of_a_block) && self.parties.admins.iter().eq(admins) {
+            Answer::Done
+        } else {
+            Answer::Refused("not_in_force".to_owned())
         }
     }
 

@@ -144,7 +144,8 @@ impl<S: Subject> Comparison<S> {
                 let expected = self.book.apply(index, bytes, self.ledger.state());
                 self.compare_clearings(index, &actual);
                 self.compare(index, &actual, &expected);
-                let (oracle, markets) = (&self.book.oracle, &mut self.book.markets);
+                let oracle = &self.book.oracle;
+                let markets = &mut self.book.markets;
                 markets.record(
                     index,
                     (&self.ledger, &actual),
@@ -211,16 +212,18 @@ impl<S: Subject> Comparison<S> {
             self.report(index, Kind::Result, what);
         }
         for (a, b) in actual.answers.iter().zip(&expected.answers) {
-            let (actual_answer, expected_answer) = (&a.answer, b.answer.to_string());
+            let actual_answer = &a.answer;
+            let expected_answer = b.answer.to_string();
             let who = format!(
                 "the action of signer {} with nonce {}",
                 hex(&b.signer[..4]),
                 hex(&b.nonce[..4])
             );
             if a.duplicate != b.duplicate {
-                let what = match a.duplicate {
-                    true => format!("the ledger treats {who} as a retry, but the oracle doesn't"),
-                    false => format!("the oracle treats {who} as a retry, but the ledger doesn't"),
+                let what = if a.duplicate {
+                    format!("the ledger treats {who} as a retry, but the oracle doesn't")
+                } else {
+                    format!("the oracle treats {who} as a retry, but the ledger doesn't")
                 };
                 self.report(index, Kind::Once, what);
             } else if *actual_answer != expected_answer {
@@ -276,10 +279,8 @@ impl<S: Subject> Comparison<S> {
     }
 
     fn compare_blocks(&mut self, index: u64, actual: &Applied, expected: &book::Applied) {
-        let (actual_header, expected_header) = (
-            &actual.block,
-            self.book.blocks.get(&index).map(|block| block.header.clone()),
-        );
+        let actual_header = &actual.block;
+        let expected_header = self.book.blocks.get(&index).map(|block| block.header.clone());
         if *actual_header != expected_header {
             self.report(
                 index,

@@ -83,7 +83,8 @@ pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
 pub fn base64url(bytes: &[u8]) -> String {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let mut out = String::new();
-    let (mut bits, mut bit_count) = (0_u32, 0);
+    let mut bits = 0_u32;
+    let mut bit_count = 0;
     for byte in bytes {
         bits = (bits << 8) | u32::from(*byte);
         bit_count += 8;
@@ -109,7 +110,8 @@ pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
         _ => None,
     };
     let mut bytes = Vec::new();
-    let (mut bits, mut bit_count) = (0_u32, 0);
+    let mut bits = 0_u32;
+    let mut bit_count = 0;
     for c in text.bytes() {
         bits = (bits << 6) | value(c)?;
         bit_count += 6;

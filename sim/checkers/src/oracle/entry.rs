@@ -313,7 +313,8 @@ pub fn decode(bytes: &[u8]) -> Option<Entry> {
 
 /// Decodes the action with which these bytes begin.
 pub(crate) fn decode_action(bytes: &[u8]) -> Option<Action> {
-    let (at, newer) = (0, false);
+    let at = 0;
+    let newer = false;
     Reader { bytes, at, newer }.action()
 }
 
@@ -440,7 +441,9 @@ impl Reader<'_> {
 
     fn genesis(&mut self) -> Option<Genesis> {
         let (span, mut genesis) = self.spanned(|reader| {
-            let (salt, _created, epoch_ms) = (reader.array::<32>()?, reader.uint()?, reader.uint()?);
+            let salt = reader.array::<32>()?;
+            let _created = reader.uint()?;
+            let epoch_ms = reader.uint()?;
             Some(Genesis {
                 bytes: Vec::new(),
                 epoch_ms,
@@ -458,7 +461,9 @@ impl Reader<'_> {
 
     fn envelope(&mut self) -> Option<Envelope> {
         let start = self.at;
-        let (signer, nonce, not_after) = (self.array()?, self.array()?, self.uint()?);
+        let signer = self.array()?;
+        let nonce = self.array()?;
+        let not_after = self.uint()?;
         self.newer = false;
         let (span, action) = self.spanned(Self::action)?;
         let signed = self.bytes[start..self.at].to_vec();
@@ -614,9 +619,12 @@ impl Reader<'_> {
                 reading: self.int()?,
             },
             36 => Action::Allow(self.list(|reader| {
-                let (meter, first, last, count) =
-                    (reader.name()?, reader.uint()?, reader.uint()?, reader.uint()?);
-                let (_old, sums) = ([reader.uint()?, reader.uint()?], [reader.uint()?, reader.uint()?]);
+                let meter = reader.name()?;
+                let first = reader.uint()?;
+                let last = reader.uint()?;
+                let count = reader.uint()?;
+                let _old = [reader.uint()?, reader.uint()?];
+                let sums = [reader.uint()?, reader.uint()?];
                 Some(Allowance {
                     meter,
                     first,
@@ -690,8 +698,12 @@ impl Reader<'_> {
             });
         }
         let start = self.at;
-        let (number, previous) = (self.uint()?, self.array()?);
-        let (first, last, entry, _root) = (self.uint()?, self.uint()?, self.uint()?, self.array::<32>()?);
+        let number = self.uint()?;
+        let previous = self.array()?;
+        let first = self.uint()?;
+        let last = self.uint()?;
+        let entry = self.uint()?;
+        let _root = self.array::<32>()?;
         let mut header = self.bytes[start..self.at].to_vec();
         let content = self.list(Self::byte)?;
         header.extend(digest("record", &content));

@@ -48,13 +48,17 @@ fn conservation(oracle: &Oracle) -> Vec<String> {
     let violations = oracle.seals.iter().filter_map(|seal| {
         let sealed = journals.get(&(&*seal.asset, seal.epoch))?.get(..seal.watermark)?;
         let passed = sealed.iter().filter(|s| s.meter.as_ref() != Some(&seal.asset));
-        let (energy, co2) = passed.fold((0, 0), |(energy, co2), s| match s.to == seal.asset {
-            true => (energy + s.energy, co2 + s.co2),
-            false => (energy - s.energy, co2 - s.co2),
+        let (energy, co2) = passed.fold((0, 0), |(energy, co2), s| {
+            if s.to == seal.asset {
+                (energy + s.energy, co2 + s.co2)
+            } else {
+                (energy - s.energy, co2 - s.co2)
+            }
         });
         // From rules 2 on (where seals have a `standing`), the CO2 that an asset keeps is its footprint, and need not be 0.
         let is_conserved = energy == 0 && (co2 == 0 || seal.standing.is_some());
-        let (asset, epoch) = (&seal.asset, seal.epoch);
+        let asset = &seal.asset;
+        let epoch = seal.epoch;
         (!is_conserved)
             .then(|| format!("{asset} is sealed in epoch {epoch}, but keeps {energy} Wh and {co2} g of CO2"))
     });
@@ -76,7 +80,8 @@ fn caps(oracle: &Oracle) -> Vec<String> {
                 .map(|(epoch, energy)| format!("{energy} Wh in epoch {epoch}")),
         )
     };
-    let (mut violations, mut delivering) = (Vec::new(), BTreeSet::new());
+    let mut violations = Vec::new();
+    let mut delivering = BTreeSet::new();
     for (id, epochs) in &booked {
         let Some((ppa, terms)) = oracle.ppa(id).and_then(|ppa| Some((ppa, ppa.version(id)?))) else {
             violations.push(format!("the unknown contract {id} booked {}", describe(epochs)));
@@ -167,9 +172,11 @@ fn flows<'a>(
     members: &BTreeSet<String>,
     statements: impl Iterator<Item = &'a Statement>,
 ) -> (i128, i128) {
-    let (mut passed, mut expected) = (0, 0);
+    let mut passed = 0;
+    let mut expected = 0;
     for s in statements {
-        let (from, to) = (members.contains(&s.from), members.contains(&s.to));
+        let from = members.contains(&s.from);
+        let to = members.contains(&s.to);
         if !matches!(s.kind, "contract" | "market") {
             if from && s.to == head {
                 passed += s.energy;

@@ -282,9 +282,10 @@ impl Statement {
     /// Returns (from, to, energy, CO2) in the posting's direction: a statement marked `back` counts as a negative amount the other
     /// way.
     pub fn counts(&self) -> (&str, &str, i128, i128) {
-        match self.back {
-            false => (&self.from, &self.to, self.energy, self.co2),
-            true => (&self.to, &self.from, -self.energy, -self.co2),
+        if self.back {
+            (&self.to, &self.from, -self.energy, -self.co2)
+        } else {
+            (&self.from, &self.to, self.energy, self.co2)
         }
     }
 }
@@ -463,9 +464,12 @@ impl Oracle {
     pub fn rule_from(&self, asset: &str, given: Option<u64>) -> u64 {
         let rules = self.rules.get(asset).into_iter().flat_map(ByEpoch::values);
         let is_first = rules.flat_map(|(_, rule)| rule.names()).next().is_none();
-        self.valid_from(given, |oracle| match is_first {
-            true => oracle.after_sealed(asset),
-            false => oracle.after_booked(asset),
+        self.valid_from(given, |oracle| {
+            if is_first {
+                oracle.after_sealed(asset)
+            } else {
+                oracle.after_booked(asset)
+            }
         })
     }
 
@@ -820,9 +824,10 @@ impl Oracle {
             self.approvals.contains(&approval)
         };
         let approvals: Vec<String> = auditors.into_iter().filter(has_approved).collect();
-        match approvals.len() < required {
-            true => Err("approval_missing".into()),
-            false => Ok(approvals),
+        if approvals.len() < required {
+            Err("approval_missing".into())
+        } else {
+            Ok(approvals)
         }
     }
 

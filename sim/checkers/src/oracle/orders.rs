@@ -82,7 +82,10 @@ impl Placed {
 
 impl fmt::Display for Placed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (revision, asset, market, epoch) = (self.revision, &self.asset, &self.market, self.epoch);
+        let revision = self.revision;
+        let asset = &self.asset;
+        let market = &self.market;
+        let epoch = self.epoch;
         write!(
             f,
             "revision {revision} of the orders of {asset} in {market} for epoch {epoch}"

@@ -85,7 +85,8 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
             .filter(|(node, key)| key.is_some() && signers.get(node) == key.as_ref())
             .count();
         if config.is_empty() || signed < quorum(config.len()) {
-            let (voters, needed) = (config.len(), quorum(config.len()));
+            let voters = config.len();
+            let needed = quorum(config.len());
             return Err(format!(
                 "{signed} of {voters} voters signed, {needed} are required"
             ));
@@ -146,7 +147,8 @@ fn from_hex<const N: usize>(value: &Value) -> Option<[u8; N]> {
 /// Computes the Merkle root from a leaf and its path, in a tree of `count` leaves.
 fn path_root(leaf: &Hash, path: &Value, count: Option<u64>) -> Option<Hash> {
     let hashes: Option<Vec<Hash>> = path["hashes"].as_array()?.iter().map(from_hex).collect();
-    let (index, count) = (path["leaf_index"].as_u64()?, count?);
+    let index = path["leaf_index"].as_u64()?;
+    let count = count?;
     (index < count).then(|| subtree_root(leaf, index, count, &hashes?))?
 }
 

@@ -18,7 +18,8 @@ const LABELS: [&str; 2] = ["virtual_1", "virtual_2"];
 /// Milliseconds of day tariff and of night tariff in `from..to`.
 fn durations(from: u64, to: u64) -> [i128; 2] {
     let daytime = |day: u64| {
-        let (begins, ends) = (day * DAY_MS + 6 * HOUR_MS, day * DAY_MS + 22 * HOUR_MS);
+        let begins = day * DAY_MS + 6 * HOUR_MS;
+        let ends = day * DAY_MS + 22 * HOUR_MS;
         ends.min(to).saturating_sub(begins.max(from))
     };
     let by_day: u64 = (from / DAY_MS..=to / DAY_MS).map(daytime).sum();
@@ -84,17 +85,19 @@ impl Oracle {
         if has_wrong_sign || totals.len() != flows.len() {
             return Err("out_of_range".into());
         }
-        match pairs()
+        if pairs()
             .any(|(total, flow)| directions(flow).any(|direction| self.is_read(total, direction, totals)))
         {
-            true => Err("covered_by_readings".into()),
-            false => Ok(()),
+            Err("covered_by_readings".into())
+        } else {
+            Ok(())
         }
     }
 
     /// Whether readings cover a total of this batch in a direction.
     fn is_read(&self, total: &Settlement, direction: &'static str, batch: &[Settlement]) -> bool {
-        let (meter, epoch) = (total.meter.as_str(), total.epoch);
+        let meter = total.meter.as_str();
+        let epoch = total.epoch;
         let Some(last) = self.readings.get(meter) else {
             return false;
         };
@@ -118,7 +121,8 @@ impl Oracle {
 
     /// Whether a reading over `from..to` would book into an epoch that is marked in its direction.
     fn spans_marks(&self, meter: &str, from: u64, to: u64) -> bool {
-        let (first, last) = (from / self.clock.1, (to - 1) / self.clock.1);
+        let first = from / self.clock.1;
+        let last = (to - 1) / self.clock.1;
         self.marked.iter().any(|(own, direction, epoch)| {
             let deciding = if self.fixes_directions { first } else { *epoch };
             own == meter
@@ -152,7 +156,8 @@ impl Oracle {
         if let Some(mut last) = self.readings.get(meter).copied() {
             let difference = value - last.value;
             if time <= last.time || difference < 0 {
-                (last.energy, last.co2) = (0, 0);
+                last.energy = 0;
+                last.co2 = 0;
                 return Ok((last, false));
             }
             if self.spans_marks(meter, last.time, time) {
@@ -181,7 +186,8 @@ impl Oracle {
         time: Option<u64>,
         value: i128,
     ) -> Result<Reading, Refused> {
-        let (last, now) = (self.readings.get_mut(meter).ok_or("no_reading")?, self.clock.0);
+        let last = self.readings.get_mut(meter).ok_or("no_reading")?;
+        let now = self.clock.0;
         let time = time.unwrap_or(now);
         if time < last.time || time > now + DAY_MS || value < 0 {
             return Err("out_of_range".into());

@@ -8,7 +8,8 @@ use super::model::{LIMIT, Oracle, Refused, Seal, Sealed, Served, Statement};
 impl Oracle {
     /// The residual and the position, each as (energy, CO2), by steps 1, 2 and 4 of sealing.
     fn residual_and_position(asset: &str, statements: &[Statement]) -> ((i128, i128), (i128, i128)) {
-        let (mut residual, mut own) = ((0, 0), (0, 0));
+        let mut residual = (0, 0);
+        let mut own = (0, 0);
         for s in statements {
             let sign = if s.to == asset { 1 } else { -1 };
             if s.meter.as_deref() == Some(asset) {
@@ -73,7 +74,8 @@ impl Oracle {
             .cloned()
             .collect();
         for c in served {
-            let (id, partner) = (c.terms.id.as_str(), c.terms.partner.as_str());
+            let id = c.terms.id.as_str();
+            let partner = c.terms.partner.as_str();
             let mut record = |energy, reason| {
                 contracts.push(Served {
                     contract: id.to_owned(),
@@ -89,7 +91,8 @@ impl Oracle {
             let (_, partner_position) = Self::residual_and_position(partner, &self.unsealed(partner, epoch));
             let cap = c.terms.cap(self.booked(id, Some(epoch)), self.booked(id, None));
             let side = if c.sells() { 1 } else { -1 };
-            let (avail, room) = ((side * position).max(0), (-side * partner_position.0).max(0));
+            let avail = (side * position).max(0);
+            let room = (-side * partner_position.0).max(0);
             let q = match c.terms.delivery.as_str() {
                 "as_available" => avail.min(cap),
                 // Rules 1 have no shares, so a shared contract is served as a matched one.
@@ -138,7 +141,8 @@ impl Oracle {
     pub(super) fn seal_epoch_v1(&mut self, epoch: u64, under: Option<&str>) -> Sealed {
         let mut seals = Vec::new();
         loop {
-            let (mut created, mut held) = (Vec::new(), BTreeMap::new());
+            let mut created = Vec::new();
+            let mut held = BTreeMap::new();
             let mut remaining = self.members(epoch, under);
             while !remaining.is_empty() {
                 let ready = |a: &&String| !self.downstream(a, epoch).iter().any(|d| remaining.contains(d));

@@ -99,7 +99,8 @@ impl Oracle {
     /// Adds a PPA's next version, and returns its first epoch.
     pub(super) fn replace_contract(&mut self, new: &Replacement) -> Result<u64, Refused> {
         let (ppa, version) = self.next_version(new)?;
-        let (id, from) = (ppa.terms.id.clone(), version.valid_from.unwrap_or(0));
+        let id = ppa.terms.id.clone();
+        let from = version.valid_from.unwrap_or(0);
         self.created.push(version.id.clone());
         self.contracts.entry(id).and_modify(|ppa| ppa.later.push(version));
         Ok(from)

@@ -21,9 +21,10 @@ pub fn check(services: &Services, book: &Book) -> Findings {
     for run in &services.billing_runs {
         let earlier = recorded.range(..run.month.as_str()).map(|(_, run)| *run);
         let verdict = check_sum(&run.body).and_then(|()| check_energy(run, earlier, book));
-        let verdict = verdict.and(match run.is_recorded {
-            true => check_same(run, recorded.entry(&run.month).or_insert(run)),
-            false => Ok(()),
+        let verdict = verdict.and(if run.is_recorded {
+            check_same(run, recorded.entry(&run.month).or_insert(run))
+        } else {
+            Ok(())
         });
         let subject = format_args!(
             "n{}'s billing run of {} for {}",
@@ -41,18 +42,21 @@ pub fn check(services: &Services, book: &Book) -> Findings {
 }
 
 fn check_sum(run: &Value) -> Verdict {
-    let (invoices, account) = (items(&run["invoices"]), &run["account"]);
+    let invoices = items(&run["invoices"]);
+    let account = &run["account"];
     let members: i128 = invoices.iter().map(|invoice| integer(&invoice["total"])).sum();
-    let (community, rounding) = (integer(&account["total"]), integer(&account["rounding"]));
+    let community = integer(&account["total"]);
+    let rounding = integer(&account["rounding"]);
     if members + community != 0 {
         return Err(format!(
             "doesn't add up to zero: the invoices total {members} ct, and the community's account {community} ct"
         ));
     }
     // Otherwise any difference between what buyers pay and sellers receive could be booked as rounding.
-    match rounding.abs() <= ROUNDING_CENTS * invoices.len() as i128 {
-        true => Ok(()),
-        false => Err(format!("adds up to zero only with {rounding} ct of rounding")),
+    if rounding.abs() <= ROUNDING_CENTS * invoices.len() as i128 {
+        Ok(())
+    } else {
+        Err(format!("adds up to zero only with {rounding} ct of rounding"))
     }
 }
 
@@ -69,10 +73,8 @@ fn check_energy<'a>(
         let billed: i128 = parts.map(|part| integer(&part["from_community"])).sum();
         members.entry(text(&invoice["member"])).or_default().0 += billed;
     }
-    let (entry, prefix) = (
-        run.body["entry"].as_u64().unwrap_or(0),
-        format!("{}/member/", run.community),
-    );
+    let entry = run.body["entry"].as_u64().unwrap_or(0);
+    let prefix = format!("{}/member/", run.community);
     for ((index, _), statement) in book.booked() {
         let (_, to, energy, _) = statement.counts();
         let is_due = statement.kind == "contract" && statement.epoch <= run.last_epoch && index <= entry;
@@ -93,12 +95,13 @@ fn check_energy<'a>(
 
 fn check_same(run: &BillingRun, first: &BillingRun) -> Verdict {
     let fields = ["root", "invoices"];
-    match fields.iter().all(|field| run.body[field] == first.body[field]) {
-        true => Ok(()),
-        false => Err(format!(
+    if fields.iter().all(|field| run.body[field] == first.body[field]) {
+        Ok(())
+    } else {
+        Err(format!(
             "is recorded, but so is a different one from n{}",
             first.node
-        )),
+        ))
     }
 }
 

@@ -13,10 +13,13 @@ type Figures = BTreeMap<String, String>;
 
 /// Checks every bill, and counts them.
 pub fn check(services: &Services, book: &Book) -> Findings {
-    let (mut findings, seals) = (Findings::default(), logged_seals(book));
+    let mut findings = Findings::default();
+    let seals = logged_seals(book);
     for issued in &services.bills {
-        let (first, last) = (issued.epochs.start(), issued.epochs.end());
-        let (node, asset) = (issued.node, &issued.asset);
+        let first = issued.epochs.start();
+        let last = issued.epochs.end();
+        let node = issued.node;
+        let asset = &issued.asset;
         let subject = format_args!("n{node}'s bill of {asset} for epochs {first} to {last}");
         let verdict = check_verification(issued, book).and_then(|()| check_figures(issued, book, &seals));
         findings.add(issued.at_ms, 1, subject, verdict);
@@ -53,7 +56,8 @@ fn check_figures(issued: &IssuedBill, book: &Book, seals: &[LoggedSeal<'_>]) -> 
         .filter(|seal| seal.asset == issued.asset && issued.epochs.contains(&seal.epoch));
     // A later version replaces an earlier one.
     let watermarks = own.map(|seal| (seal.epoch, seal.watermark)).collect();
-    let (billed, sealed) = (billed(&issued.bill), sealed(book, issued, as_of, watermarks));
+    let billed = billed(&issued.bill);
+    let sealed = sealed(book, issued, as_of, watermarks);
     let names: BTreeSet<&String> = billed.keys().chain(sealed.keys()).collect();
     let Some(name) = names
         .into_iter()
@@ -84,8 +88,11 @@ fn billed(bill: &Value) -> Figures {
 
 /// The sums of an asset's journals, each up to its watermark, and of its fills up to the block `as_of`.
 fn sealed(book: &Book, issued: &IssuedBill, as_of: u64, mut watermarks: BTreeMap<u64, usize>) -> Figures {
-    let (asset, mut backed) = (issued.asset.as_str(), BTreeMap::new());
-    let (mut drawn, mut fed_in, mut due) = (0, 0, 0);
+    let asset = issued.asset.as_str();
+    let mut backed = BTreeMap::new();
+    let mut drawn = 0;
+    let mut fed_in = 0;
+    let mut due = 0;
     let mut contracts: BTreeMap<(&str, &str), [i128; 2]> = BTreeMap::new();
     for statement in &book.oracle.statements {
         let (from, to, energy, _) = statement.counts();
@@ -147,7 +154,8 @@ fn figures<'a>(
 
 /// Formats `units` × 10^-`places`.
 fn decimal(units: i128, places: u32) -> String {
-    let (sign, one) = (if units < 0 { "-" } else { "" }, 10_i128.pow(places));
+    let sign = if units < 0 { "-" } else { "" };
+    let one = 10_i128.pow(places);
     let width = places as usize;
     format!("{sign}{}.{:0width$}", units.abs() / one, units.abs() % one)
 }

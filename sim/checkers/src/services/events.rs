@@ -37,7 +37,10 @@ impl Logged for ((u64, u64), &Statement) {
 
     fn describe(&self) -> String {
         let ((index, position), s) = self;
-        let (energy, from, to, epoch) = (s.energy, &s.from, &s.to, s.epoch);
+        let energy = s.energy;
+        let from = &s.from;
+        let to = &s.to;
+        let epoch = s.epoch;
         format!("statement {index}.{position} ({energy} Wh from {from} to {to} in epoch {epoch})")
     }
 }
@@ -66,22 +69,27 @@ impl Logged for LoggedSeal<'_> {
     }
 
     fn describe(&self) -> String {
-        let (asset, epoch, version) = (&self.seal.asset, self.seal.epoch, self.seal.version);
+        let asset = &self.seal.asset;
+        let epoch = self.seal.epoch;
+        let version = self.seal.version;
         format!("version {version} of the seal of {asset} in epoch {epoch}")
     }
 }
 
 /// Checks every batch, and counts the events.
 pub fn check(services: &Services, book: &Book) -> Findings {
-    let (statements, seals) = (Vec::from_iter(book.booked()), logged_seals(book));
+    let statements = Vec::from_iter(book.booked());
+    let seals = logged_seals(book);
     let mut findings = Findings::default();
     for batch in &services.events {
-        let (node, after, until) = (batch.node, batch.after, batch.until);
+        let node = batch.node;
+        let after = batch.after;
+        let until = batch.until;
         let subject = format_args!("n{node}'s event stream from id {after} to id {until}");
-        let verdict = match until < after && !batch.has_gap {
-            true => Err("goes back without announcing a gap".to_owned()),
-            false => compare(batch, &batch.statements, &statements)
-                .and_then(|()| compare(batch, &batch.seals, &seals)),
+        let verdict = if until < after && !batch.has_gap {
+            Err("goes back without announcing a gap".to_owned())
+        } else {
+            compare(batch, &batch.statements, &statements).and_then(|()| compare(batch, &batch.seals, &seals))
         };
         let events = batch.statements.len() + batch.seals.len();
         findings.add(batch.at_ms, events, subject, verdict);

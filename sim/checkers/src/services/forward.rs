@@ -18,11 +18,12 @@ pub fn check(services: &Services, book: &Book) -> Findings {
         }
         for (epoch, booked) in booked {
             let measured = forwarded.drawn.get(&epoch).copied().unwrap_or(0);
-            let verdict = match booked == measured {
-                true => Ok(()),
-                false => Err(format!(
+            let verdict = if booked == measured {
+                Ok(())
+            } else {
+                Err(format!(
                     "measured {measured} Wh in epoch {epoch}, but {booked} Wh are booked"
-                )),
+                ))
             };
             findings.add(forwarded.at_ms, 1, format_args!("the meter {meter}"), verdict);
         }

@@ -21,17 +21,16 @@ struct Register {
 
 /// Checks the acknowledged readings after each meter's first, and counts them.
 pub fn check(history: &History, book: &Book) -> Findings {
-    let (mut findings, mut registers) = (Findings::default(), BTreeMap::new());
+    let mut findings = Findings::default();
+    let mut registers = BTreeMap::new();
     let acknowledged = history.operations.iter().filter(|operation| {
         operation.action == "metering.updateReading" && operation.outcome == Outcome::Done
     });
     for operation in acknowledged {
         let body = &operation.body;
-        let (meter, time, reading) = (
-            text(&body["meterId"]),
-            integer(&body["time"]),
-            integer(&body["reading"]),
-        );
+        let meter = text(&body["meterId"]);
+        let time = integer(&body["time"]);
+        let reading = integer(&body["reading"]);
         let register = registers.entry(meter).or_insert_with(|| Register {
             baseline: reading,
             newest: time,
@@ -46,11 +45,12 @@ pub fn check(history: &History, book: &Book) -> Findings {
         let count = register.drawn.partition_point(|(at, _)| *at <= index);
         let booked = register.drawn[..count].last().map_or(0, |(_, drawn)| *drawn);
         let advance = reading - register.baseline;
-        let verdict = match booked == advance {
-            true => Ok(()),
-            false => Err(format!(
+        let verdict = if booked == advance {
+            Ok(())
+        } else {
+            Err(format!(
                 "has advanced by {advance} Wh since its first reading, but {booked} Wh are booked up to log entry {index}"
-            )),
+            ))
         };
         findings.add(
             operation.ended.ms,

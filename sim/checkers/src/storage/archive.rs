@@ -104,10 +104,11 @@ pub fn tables(
                 rows.find_map(|(row, position)| differs(row, all.get(position).map(|s| statement_row(s))))
             };
             let least = usize::from(!is_cleared(&epoch));
-            match late {
+            if late {
                 // Where the group ends is for the replay to check, which restores the epoch from both.
-                true => from(least).filter(|_| (least + 1..all.len()).all(|start| from(start).is_some())),
-                false => from(0),
+                from(least).filter(|_| (least + 1..all.len()).all(|start| from(start).is_some()))
+            } else {
+                from(0)
             }
         });
         differing.map(|message| format!("{name} has {message}"))

@@ -17,7 +17,8 @@ const RETRY_MS: u64 = 5_000;
 
 impl RunReport {
     pub(crate) fn availability(&self) -> Availability {
-        let (report, events) = (&self.report, &self.report.timeline.events);
+        let report = &self.report;
+        let events = &self.report.timeline.events;
         let end_ms = report.timeline.quiet_ms().unwrap_or(report.end_ms());
         let terms = events.iter().filter_map(|event| match event.what {
             EventKind::Role { term: term @ 1.., .. } if event.at_ms < end_ms => Some(term),
@@ -139,7 +140,10 @@ fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
     let mut steps = Vec::from_iter(steps);
     steps.retain(|(at_ms, _)| *at_ms < end_ms);
     steps.sort_unstable();
-    let (mut outages, mut since_ms, mut open, mut previous_ms) = (Vec::new(), None, 0_u64, 0);
+    let mut outages = Vec::new();
+    let mut since_ms = None;
+    let mut open = 0_u64;
+    let mut previous_ms = 0;
     for (at_ms, step) in steps {
         if open == 0 && at_ms > previous_ms + RETRY_MS {
             outages.extend(
@@ -168,7 +172,9 @@ fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
 
 /// For each block with seals: the time from when a node first had it until a node had its certificate, or until `end_ms`.
 pub(super) fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
-    let (mut waits, mut made_ms, mut certified) = (Vec::new(), BTreeMap::new(), 0);
+    let mut waits = Vec::new();
+    let mut made_ms = BTreeMap::new();
+    let mut certified = 0;
     for event in events.iter().filter(|event| event.at_ms < end_ms) {
         match event.what {
             EventKind::NewestBlock {

@@ -60,7 +60,8 @@ pub(super) fn check_acknowledges(events: &[Event], node: u64, window: Range<u64>
 
 /// Checks that no node acknowledged a write in its time window, although clients sent some.
 pub(super) fn check_acknowledges_none(events: &[Event], windows: &[(u64, Range<u64>)]) -> Verdict {
-    let (mut total, mut asked) = (0, BTreeSet::new());
+    let mut total = 0;
+    let mut asked = BTreeSet::new();
     for (node, window) in windows.iter().filter(|(_, window)| !window.is_empty()) {
         if let Some(write) = acknowledged(events, *node, window.clone()).next() {
             let sent = duration(write.asked_ms);
@@ -101,7 +102,10 @@ pub(super) fn first_event(
 pub(super) fn check_response_time(events: &[Event], node: u64, within_ms: u64, end_ms: u64) -> Verdict {
     let responses = writes(events, node).filter(|(_, write)| write.heard != AttemptResult::NoResponse);
     let responses_ms: Vec<u64> = responses.map(|(at_ms, _)| at_ms).collect();
-    let (mut answered, mut abandoned, mut longest_ms, mut undecided) = (0, 0, 0, None);
+    let mut answered = 0;
+    let mut abandoned = 0;
+    let mut longest_ms = 0;
+    let mut undecided = None;
     for (at_ms, write) in writes(events, node).filter(|(_, write)| write.asked_ms + within_ms <= end_ms) {
         let waited_ms = at_ms.saturating_sub(write.asked_ms);
         let subject = format!("{}, sent at {},", write.key, duration(write.asked_ms));
@@ -266,7 +270,8 @@ pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64)
         .find(|at_ms| leader_at(events, *at_ms).is_ok())
         .unwrap_or(last_ms);
     leader_at(events, led_ms).map_or_else(Verdict::missing, |(leader, followers)| {
-        let (followers, after) = (counted(followers, "follower(s)"), duration(led_ms - healed_ms));
+        let followers = counted(followers, "follower(s)");
+        let after = duration(led_ms - healed_ms);
         Verdict::Met(format!("n{leader} leads {followers} after {after}"))
     })
 }
@@ -322,9 +327,10 @@ pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
         "up to block {newest} on {}",
         counted(checked.len() as u64, "node(s)")
     );
-    Verdict::Met(match exempt.is_empty() {
-        true => evidence,
-        false => format!("{evidence}; {} left out", wording::nodes(&exempt)),
+    Verdict::Met(if exempt.is_empty() {
+        evidence
+    } else {
+        format!("{evidence}; {} left out", wording::nodes(&exempt))
     })
 }
 
@@ -348,7 +354,8 @@ fn final_members(case: &RunSpec, events: &[Event]) -> BTreeSet<u64> {
 
 /// Checks that no node acknowledged a write while partitions kept it from a majority of the voters.
 pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
-    let (mut windows, mut open) = (Vec::new(), BTreeMap::new());
+    let mut windows = Vec::new();
+    let mut open = BTreeMap::new();
     let mut end_ms = u64::MAX;
     for event in events {
         match (&event.what, event.who) {
@@ -366,9 +373,10 @@ pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
         }
     }
     windows.extend(open.into_iter().map(|(node, from_ms)| (node, from_ms..end_ms)));
-    match windows.is_empty() {
-        true => Verdict::NotChecked("no partition created a minority".into()),
-        false => check_acknowledges_none(events, &windows),
+    if windows.is_empty() {
+        Verdict::NotChecked("no partition created a minority".into())
+    } else {
+        check_acknowledges_none(events, &windows)
     }
 }
 

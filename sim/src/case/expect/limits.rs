@@ -135,7 +135,9 @@ fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ver
             let describe = |at_ms: u64| describe_step(&steps, at_ms);
             let next_ms = later_ms.into_iter().find(|at_ms| *at_ms > blamed_ms);
             let next = next_ms.map(|at_ms| format!(", which was followed by {}", describe(at_ms)));
-            let (waited, blamed, next) = (duration(waited_ms), describe(blamed_ms), next.unwrap_or_default());
+            let waited = duration(waited_ms);
+            let blamed = describe(blamed_ms);
+            let next = next.unwrap_or_default();
             return Verdict::wrong(format!(
                 "no write was acknowledged for {waited} after {blamed}{next}"
             ));
@@ -198,9 +200,10 @@ pub(super) fn check_at_most(case: &RunSpec, report: &Report, limit: u64, counter
     if case.has_programs() && OUTCOMES.contains(&counter) {
         return Verdict::NotChecked("this counter leaves out the requests of programs".into());
     }
-    let is_counted = match case.parties {
-        true => coverage::PARTIES.contains(&counter),
-        false => coverage::STATES.contains(&counter) || OUTCOMES.contains(&counter),
+    let is_counted = if case.parties {
+        coverage::PARTIES.contains(&counter)
+    } else {
+        coverage::STATES.contains(&counter) || OUTCOMES.contains(&counter)
     };
     let had_workload = report
         .counts

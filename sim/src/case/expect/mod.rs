@@ -172,7 +172,8 @@ impl fmt::Display for Expect {
                 to_ms,
             } => {
                 let no = if *yes { "" } else { "no " };
-                let (from, to) = (duration(*from_ms), duration(*to_ms));
+                let from = duration(*from_ms);
+                let to = duration(*to_ms);
                 write!(f, "node {node} acknowledges {no}writes between {from} and {to}")
             }
             Expect::Answers(node, ms) => write!(f, "node {node} answers within {}", duration(*ms)),
@@ -301,9 +302,10 @@ impl Expect {
 
         let guarantees = Guarantees::of(report);
         let verdict = self.evaluate(case, report, &guarantees);
-        match guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {
-            true => Verdict::NotChecked(Unchecked::EndedEarly.to_string()),
-            false => verdict,
+        if guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {
+            Verdict::NotChecked(Unchecked::EndedEarly.to_string())
+        } else {
+            verdict
         }
     }
 
@@ -363,10 +365,13 @@ impl Expect {
                 yes,
                 from_ms,
                 to_ms,
-            } => match yes {
-                true => check_acknowledges(events, *node, *from_ms..*to_ms),
-                false => check_acknowledges_none(events, &[(*node, *from_ms..*to_ms)]),
-            },
+            } => {
+                if *yes {
+                    check_acknowledges(events, *node, *from_ms..*to_ms)
+                } else {
+                    check_acknowledges_none(events, &[(*node, *from_ms..*to_ms)])
+                }
+            }
             Expect::Answers(node, ms) => check_response_time(events, *node, *ms, case.duration_ms),
             Expect::Alarm(node) => {
                 let is_alarm = |what: &EventKind| matches!(what, EventKind::Alarm(_));

@@ -55,10 +55,8 @@ impl Clearing {
         created_ms: &BTreeMap<u64, u64>,
     ) -> Result<Self, String> {
         let id = |id: &str| AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"));
-        let (market, mut positions) = (
-            id(ID)?,
-            vec![Position::default(); replay.community().member.len()],
-        );
+        let market = id(ID)?;
+        let mut positions = vec![Position::default(); replay.community().member.len()];
         let Some(record) = ledger.clearing(&market, epoch) else {
             return Ok(Clearing {
                 positions,
@@ -121,7 +119,8 @@ impl Clearing {
     /// Fails if a member without a program has other orders than in the study, if a program orders for somebody who isn't a member
     /// at that time, or if the study's book has other results.
     pub(crate) fn check(&self, market: &Market, replay: &Replay, epoch: u64) -> Result<(), String> {
-        let (is_same_book, in_study) = (self.has_orders_of(replay, epoch), replay.fills_in_study(epoch)?);
+        let is_same_book = self.has_orders_of(replay, epoch);
+        let in_study = replay.fills_in_study(epoch)?;
         for (member, (position, (energy, paid))) in self.positions.iter().zip(in_study).enumerate() {
             let name = &replay.community().member[member].name;
             if !market.has_program[member]

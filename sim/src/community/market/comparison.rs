@@ -89,7 +89,8 @@ pub(crate) struct Divergence {
 
 impl Divergence {
     fn find(scenario: &Scenario, market: &Market, runs: &Both<Run>) -> Option<Self> {
-        let (clock, fault_ms) = (&scenario.clock, scenario.first_fault_ms());
+        let clock = &scenario.clock;
+        let fault_ms = scenario.first_fault_ms();
         clock.epochs().enumerate().find_map(|(quarter, epoch)| {
             let differs = |member: usize| {
                 let Both {
@@ -195,7 +196,8 @@ pub(crate) fn auctions(
     runs: &Both<Run>,
     requests: &[OrderRequest],
 ) -> Vec<Auction> {
-    let (clock, replay) = (&scenario.clock, &scenario.replay);
+    let clock = &scenario.clock;
+    let replay = &scenario.replay;
     let mut by_list: BTreeMap<(u64, String), Vec<&OrderRequest>> = BTreeMap::new();
     for request in requests.iter().filter(|request| request.placed.market == ID) {
         let key = (request.placed.epoch, request.placed.asset.clone());
@@ -206,7 +208,8 @@ pub(crate) fn auctions(
         let clearings = runs.map(|run| run.clearings[n]);
         let participation = |member: usize| {
             let positions = clearings.map(|clearing| &clearing.positions[member]);
-            let (position, key) = (positions.with_faults, (epoch, replay.member_asset(member)));
+            let position = positions.with_faults;
+            let key = (epoch, replay.member_asset(member));
             let sent = || by_list.get(&key).into_iter().flatten();
             // An agent that can't read the market sends nothing, so the fault-free run shows whether it would have.
             let has_orders = (is_repeatable && !positions.fault_free.orders.is_empty())
@@ -262,10 +265,8 @@ impl Run<'_> {
     fn mean_price(&self) -> Option<i64> {
         let value =
             |clearing: &&Clearing| i128::from(clearing.volume) * i128::from(clearing.price.unwrap_or(0));
-        let (total, volume): (i128, _) = (
-            self.clearings.iter().map(value).sum(),
-            self.sum(|clearing| clearing.volume),
-        );
+        let total: i128 = self.clearings.iter().map(value).sum();
+        let volume = self.sum(|clearing| clearing.volume);
         total.checked_div(volume.into())?.try_into().ok()
     }
 }

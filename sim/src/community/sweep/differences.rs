@@ -61,7 +61,8 @@ impl Pair<'_> {
     }
 
     fn rows(&self) -> Vec<Row> {
-        let (mut key, (column, value)) = (self.sample.settings(), results::setting(&self.setting));
+        let mut key = self.sample.settings();
+        let (column, value) = results::setting(&self.setting);
         key.extend([cell("setting", column), cell("baseline", value)]);
         // The variants of a study have the same members, so all points have the same figures.
         let figures = self.sample.figures().into_iter().zip(self.baseline.figures());

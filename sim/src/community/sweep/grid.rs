@@ -39,20 +39,20 @@ pub(crate) struct Grid {
 fn read_days(text: &str) -> Result<RangeInclusive<Date>, String> {
     let (first, last) = text.split_once("..").unwrap_or((text, text));
     let days = read_day(first)?..=read_day(last)?;
-    match days.is_empty() {
-        true => Err(
-            "the last day is before the first; expected a range such as `2016-06-06..2016-06-12`".to_owned(),
-        ),
-        false => Ok(days),
+    if days.is_empty() {
+        Err("the last day is before the first; expected a range such as `2016-06-06..2016-06-12`".to_owned())
+    } else {
+        Ok(days)
     }
 }
 
 fn read_values(text: &str) -> Result<(String, Vec<String>), String> {
     let (name, values) = read_parameter(text)?;
     let values = Vec::from_iter(values.split(',').map(str::to_owned));
-    match values.iter().any(String::is_empty) {
-        true => Err("a value is empty; expected a list such as `margin=0,0.02`".to_owned()),
-        false => Ok((name, values)),
+    if values.iter().any(String::is_empty) {
+        Err("a value is empty; expected a list such as `margin=0,0.02`".to_owned())
+    } else {
+        Ok((name, values))
     }
 }
 
@@ -92,9 +92,10 @@ impl Grid {
                     .take_while(|day| range.contains(day)),
             );
         }
-        match self.day.is_empty() {
-            true => vec![None],
-            false => days.into_iter().map(Some).collect(),
+        if self.day.is_empty() {
+            vec![None]
+        } else {
+            days.into_iter().map(Some).collect()
         }
     }
 
@@ -227,7 +228,8 @@ pub(super) fn quantities(values: &[&Coordinate]) -> Option<(Vec<f64>, &'static s
 impl Point {
     /// All points of a sweep have the same axes.
     pub(super) fn coordinates(&self) -> Vec<Coordinate> {
-        let (settings, mut all) = (&self.settings, Vec::new());
+        let settings = &self.settings;
+        let mut all = Vec::new();
         let mut add = |axis, argument, column: &str, value| {
             all.push(Coordinate {
                 axis,

@@ -94,9 +94,10 @@ impl Sample<'_> {
 
     /// Returns a cell with a difference from the fault-free run.
     fn effect(&self, name: &str, value: impl ToString) -> (String, String) {
-        match self.is_repeatable {
-            true => cell(name, value),
-            false => cell(name, ""),
+        if self.is_repeatable {
+            cell(name, value)
+        } else {
+            cell(name, "")
         }
     }
 
@@ -221,7 +222,9 @@ impl Sample<'_> {
             name: name.to_owned(),
             values: numbers(rows, name),
         };
-        let (settings, rows, mut figures) = (self.settings(), self.rows(), Vec::new());
+        let settings = self.settings();
+        let rows = self.rows();
+        let mut figures = Vec::new();
         for (column, _) in &rows[0] {
             if column != "seed" && column != "day" && settings.iter().all(|(name, _)| name != column) {
                 figures.push(figure("", &rows, column));
@@ -264,7 +267,8 @@ impl Sample<'_> {
     }
 
     fn summary(&self) -> Vec<Row> {
-        let (settings, figures) = (self.settings(), self.figures());
+        let settings = self.settings();
+        let figures = self.figures();
         figures
             .iter()
             .filter_map(|figure| self.summarize(settings.clone(), figure))
@@ -380,7 +384,8 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
         money_column(group, name, &costs.currency, estimates)
     };
     let mut columns = setting_columns(&Vec::from_iter(samples.iter().map(|sample| sample.point)));
-    let (has_auction, wait) = (samples.iter().any(Sample::has_auction), "certificate, min");
+    let has_auction = samples.iter().any(Sample::has_auction);
+    let wait = "certificate, min";
     columns.push(mean("late", "values", "late_values", 1.0, 1));
     columns.extend(has_auction.then(|| mean("missed", "bids", "missed_bids", 1.0, 1)));
     columns.push(money("bills", "corrected", "corrected"));

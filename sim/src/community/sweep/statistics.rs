@@ -17,7 +17,8 @@ impl Estimate {
     /// Returns `None` for an empty sample.
     pub(super) fn of(sample: impl Iterator<Item = f64>) -> Option<Self> {
         let sample = Vec::from_iter(sample);
-        let (count, degrees) = (sample.len(), sample.len().checked_sub(1)?);
+        let count = sample.len();
+        let degrees = sample.len().checked_sub(1)?;
         let mean = sample.iter().sum::<f64>() / count as f64;
         let squares: f64 = sample.iter().map(|value| (value - mean).powi(2)).sum();
         let margin =
@@ -30,7 +31,8 @@ impl Estimate {
 /// cos θ to the power of `degrees` − 1.
 fn critical_value(degrees: usize) -> f64 {
     let wanted = CONFIDENCE * cosine_power_integral(degrees - 1, FRAC_PI_2);
-    let (mut low, mut high) = (0.0, FRAC_PI_2);
+    let mut low = 0.0;
+    let mut high = FRAC_PI_2;
     for _ in 0..50 {
         let middle = f64::midpoint(low, high);
         if cosine_power_integral(degrees - 1, middle) < wanted {

@@ -573,9 +573,10 @@ impl DiskState {
     /// The longest time that a read or a sync can take under the present faults.
     fn longest_ms(&self, fails: bool) -> u64 {
         let faults = &self.faults;
-        let slow_ms = match faults.slow_sync == PerMillion::NEVER {
-            true => 0,
-            false => *faults.slow_sync_ms.end(),
+        let slow_ms = if faults.slow_sync == PerMillion::NEVER {
+            0
+        } else {
+            *faults.slow_sync_ms.end()
         };
         let usual_ms = *faults.sync_ms.end().max(faults.read_ms.end());
         let retry_ms = if fails { *FAILS_AFTER_MS[1].end() } else { 0 };

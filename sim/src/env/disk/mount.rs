@@ -68,7 +68,8 @@ impl Mount {
     /// Waits for a latency of `ms`, and returns how long that took. The wait is cut short when the fault that caused it ends, so that
     /// no fault outlasts its reported end.
     async fn wait(&self, ms: u64, fails: bool) -> u64 {
-        let (began, mut waited_ms) = (tokio::time::Instant::now(), 0);
+        let began = tokio::time::Instant::now();
+        let mut waited_ms = 0;
         while waited_ms < ms && (waited_ms == 0 || waited_ms < self.state.lock().longest_ms(fails)) {
             waited_ms = ms.min(waited_ms + POLL_MS);
             tokio::time::sleep_until(began + Duration::from_millis(waited_ms)).await;
@@ -172,9 +173,10 @@ impl Disk for Mount {
                 path: path.into(),
             }) as Arc<dyn DiskFile>)
         };
-        match create {
-            true => Box::pin(self.step(path, StepKind::Names, open)),
-            false => Box::pin(open),
+        if create {
+            Box::pin(self.step(path, StepKind::Names, open))
+        } else {
+            Box::pin(open)
         }
     }
 
@@ -195,7 +197,8 @@ impl Disk for Mount {
         Box::pin(self.step(to, StepKind::Names, async move {
             self.with(|state| {
                 let id = state.find(from).ok_or_else(|| not_found(from))?;
-                let ((from_dir, from_name), (to_dir, to_name)) = (split(from), split(to));
+                let (from_dir, from_name) = split(from);
+                let (to_dir, to_name) = split(to);
                 if from_dir == to_dir {
                     state.dir(from_dir)?.rename(from_name, to_name, id);
                 } else {
@@ -285,7 +288,8 @@ impl DiskFile for OpenFile {
             self.mount.wait(ms, false).await;
             self.mount.with(|state| {
                 let file = state.file(self.id)?;
-                let (bytes, damaged) = (file.read(offset, len), file.damaged);
+                let bytes = file.read(offset, len);
+                let damaged = file.damaged;
                 state.fault_hit |= damaged;
                 match bytes {
                     Some(bytes) => Ok(bytes.into()),

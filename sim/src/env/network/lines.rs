@@ -79,7 +79,8 @@ impl Lines {
             ms += packets.min(1) * (round_trip + TIMEOUT_MS);
         }
         if let Some(micros) = (bytes * 8_000_000).checked_div(value(from, LineProperty::Bandwidth)) {
-            let (busy, now) = (self.busy.entry(from).or_default(), now * 1_000);
+            let busy = self.busy.entry(from).or_default();
+            let now = now * 1_000;
             busy.retain(|_, until| *until > now);
             let start = busy.remove(&conn).unwrap_or(now);
             // Data already in flight keeps its arrival time, so this and later data are delayed to make up for the overlap.

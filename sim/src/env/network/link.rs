@@ -67,7 +67,8 @@ impl Link {
 
 /// Returns the first retransmission time at or after `now` of a segment first sent at `since`.
 pub(super) fn retransmit_ms(since: u64, now: u64) -> u64 {
-    let (mut at, mut timeout) = (since, RETRANSMIT_MS);
+    let mut at = since;
+    let mut timeout = RETRANSMIT_MS;
     while at < now {
         at += timeout;
         timeout = (timeout * 2).min(RETRANSMIT_MAX_MS);

@@ -233,7 +233,8 @@ impl SimNet {
         self.with(|state| {
             let machine = state.machines.entry(ip).or_default();
             machine.boots += 1;
-            (machine.powered, machine.newer) = (true, newer);
+            machine.powered = true;
+            machine.newer = newer;
             NetHandle {
                 net: self.clone(),
                 ip,
@@ -509,7 +510,8 @@ impl NetState {
         let Some(conn) = self.conns.get_mut(&id) else {
             return;
         };
-        let (addr, boot) = (conn.ends[to].addr, conn.ends[to].boot);
+        let addr = conn.ends[to].addr;
+        let boot = conn.ends[to].boot;
         let powered = self
             .machines
             .get(&addr.ip())
@@ -661,7 +663,10 @@ impl NetState {
             return;
         }
         end.closed = true;
-        let (ip, boot, unread, fin_sent) = (end.addr.ip(), end.boot, !end.inbox.is_empty(), end.fin_sent);
+        let ip = end.addr.ip();
+        let boot = end.boot;
+        let unread = !end.inbox.is_empty();
+        let fin_sent = end.fin_sent;
         if self.alive(ip, boot) {
             let kind = if unread {
                 PacketKind::Reset(io::ErrorKind::ConnectionReset)

@@ -91,7 +91,8 @@ impl NetState {
 
     /// Returns a packet that has reached its destination, unless it is too large or follows one that is.
     pub(super) fn pass_mtu(&mut self, packet: Packet) -> Option<Packet> {
-        let (key, conn) = ((packet.conn, packet.to), self.conns.get(&packet.conn)?);
+        let key = (packet.conn, packet.to);
+        let conn = self.conns.get(&packet.conn)?;
         let is_stuck = match &packet.kind {
             // Acknowledgements and resets don't wait for earlier data.
             PacketKind::Credit(_) | PacketKind::Reset(_) => false,

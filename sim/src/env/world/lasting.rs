@@ -18,10 +18,12 @@ pub(super) struct Stall {
 impl World {
     /// The time `ms` from now, or the end of the fault phase if that comes first.
     pub(super) fn end_after(&self, ms: u64) -> u64 {
-        let (now, end_ms) = (self.now_ms(), self.now_ms().saturating_add(ms));
-        match now <= self.quiet_from_ms {
-            true => end_ms.min(self.quiet_from_ms),
-            false => end_ms,
+        let now = self.now_ms();
+        let end_ms = self.now_ms().saturating_add(ms);
+        if now <= self.quiet_from_ms {
+            end_ms.min(self.quiet_from_ms)
+        } else {
+            end_ms
         }
     }
 

@@ -13,12 +13,14 @@ impl World {
         if *step.effect() == Fault::IsolateLeader {
             return self.isolate_leader(lasts_ms.unwrap_or(u64::MAX));
         }
-        let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
+        let now = self.time.now_ms();
+        let quiet = self.quiet_from_ms;
         let leader = (self.leader)().filter(|id| self.node(*id).is_some_and(|host| host.is_running()));
         let Some(leader) = leader.filter(|_| now < quiet) else {
-            match now + 1 < quiet {
-                true => self.scheduled.push((now + 1, step.clone())),
-                false => self.miss(step, "no leader was running before the faults ended"),
+            if now + 1 < quiet {
+                self.scheduled.push((now + 1, step.clone()));
+            } else {
+                self.miss(step, "no leader was running before the faults ended");
             }
             return Ok(());
         };

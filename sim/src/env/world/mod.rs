@@ -190,9 +190,10 @@ impl World {
         };
         let skewed = rough && rng.chance(PerMillion::percent(50));
         for &id in &ids {
-            let (ahead, drift) = match skewed {
-                true => (draw_signed(rng, 5_000), draw_signed(rng, 500)),
-                false => (0, 0),
+            let (ahead, drift) = if skewed {
+                (draw_signed(rng, 5_000), draw_signed(rng, 500))
+            } else {
+                (0, 0)
             };
             let clock = WallClock::new(time.clone(), ahead, drift);
             world
@@ -252,7 +253,8 @@ impl World {
 
     /// Creates a further machine for clients, which the caller runs after each step. It shares the links of the node `site`, if any.
     pub(crate) fn client_machine(&self, seed: u64, number: u64, site: Option<u64>, program: Program) -> Host {
-        let (id, time) = (CLIENTS + 1 + number, self.time.clone());
+        let id = CLIENTS + 1 + number;
+        let time = self.time.clone();
         if let Some(site) = site {
             self.net.place(ip(id), ip(site));
         }
@@ -402,9 +404,10 @@ impl World {
         self.stops.push(stop);
         // Restart the process after a delay, as a service manager would.
         let pause = self.fault_rng.within(500..=3_000);
-        let up_ms = match now < self.quiet_from_ms {
-            true => self.end_after(pause),
-            false => now + pause,
+        let up_ms = if now < self.quiet_from_ms {
+            self.end_after(pause)
+        } else {
+            now + pause
         };
         self.start_at(node, up_ms);
         Ok(())
@@ -461,9 +464,10 @@ impl World {
         if host.is_running() {
             host.crash(false, None);
         }
-        match self.postpones_start(id) {
-            true => Ok(()),
-            false => self.start_process(id),
+        if self.postpones_start(id) {
+            Ok(())
+        } else {
+            self.start_process(id)
         }
     }
 
@@ -548,10 +552,8 @@ impl World {
     }
 
     fn cut_off(&mut self, fault: &Fault, side: &BTreeSet<u64>) {
-        let (near, far) = (
-            self.ips(|id| side.contains(&id)),
-            self.ips(|id| !side.contains(&id)),
-        );
+        let near = self.ips(|id| side.contains(&id));
+        let far = self.ips(|id| !side.contains(&id));
         let pairs = near.iter().flat_map(|a| far.iter().map(move |b| (*a, *b)));
         self.cut(fault, pairs.flat_map(both_ways));
     }

@@ -13,11 +13,13 @@ pub(super) fn problems(assessment: &Assessment) -> String {
     let violations = report.violations.iter().map(|violation| {
         let events = related::events(&report.timeline, violation);
         let events: Vec<String> = events.iter().map(findings::event).collect();
-        let events = match events.is_empty() {
-            true => String::new(),
-            false => format!("<pre>{}</pre>", escaped(&events.join("\n"))),
+        let events = if events.is_empty() {
+            String::new()
+        } else {
+            format!("<pre>{}</pre>", escaped(&events.join("\n")))
         };
-        let (checker, at) = (escaped(violation.checker), seconds(violation.at_ms));
+        let checker = escaped(violation.checker);
+        let at = seconds(violation.at_ms);
         format!(
             "<li><b>{checker}</b> at {at}: {}{events}</li>",
             escaped(&violation.what)
@@ -99,7 +101,8 @@ fn verdict_item(what: &str, verdict: &Verdict) -> String {
         Verdict::Violated(..) => "bad",
         Verdict::NotChecked(_) | Verdict::OnlySimulated => "unchecked",
     };
-    let (what, detail) = (escaped(what), escaped(&verdict.detail()));
+    let what = escaped(what);
+    let detail = escaped(&verdict.detail());
     format!("<li class=\"{class}\"><b>{what}</b>: {detail}</li>")
 }
 
@@ -110,12 +113,13 @@ fn item(text: &str) -> String {
 /// A heading and a list, or nothing if there are no items.
 fn section(title: &str, class: &str, items: impl Iterator<Item = String>) -> String {
     let items: Vec<String> = items.collect();
-    match items.is_empty() {
-        true => String::new(),
-        false => format!(
+    if items.is_empty() {
+        String::new()
+    } else {
+        format!(
             "<h2>{title}</h2>\n<ul class=\"{class}\">\n{}\n</ul>\n",
             items.join("\n")
-        ),
+        )
     }
 }
 

@@ -51,7 +51,8 @@ pub(crate) fn page_with(
     additions: Option<&Additions>,
 ) -> String {
     let mut out = String::new();
-    let (report, assessment) = (&run.report, Assessment::new(case, run));
+    let report = &run.report;
+    let assessment = Assessment::new(case, run);
     let mut add = |text: &str| {
         out.push_str(text);
         out.push('\n');

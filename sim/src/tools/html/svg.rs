@@ -78,7 +78,8 @@ fn picture(
     window: RangeInclusive<u64>,
     end_ms: u64,
 ) -> String {
-    let (report, timeline) = (&run.report, &run.report.timeline);
+    let report = &run.report;
+    let timeline = &run.report.timeline;
     let second_width = if labels.is_some() { 0.0 } else { MIN_SECOND_WIDTH };
     let width =
         (to_f64(window.end() - window.start()) / 1_000.0 * second_width).max(WIDTH - LEFT_MARGIN - 20.0);
@@ -99,7 +100,8 @@ fn picture(
         row_ends: [f64::MIN; LABEL_ROWS],
         nodes: nodes.clone(),
     };
-    let (total_width, height) = (width + LEFT_MARGIN + 20.0, canvas.bottom + 26.0);
+    let total_width = width + LEFT_MARGIN + 20.0;
+    let height = canvas.bottom + 26.0;
     canvas.add(&format!(
         "<div class=\"picture\"><svg xmlns=\"http://www.w3.org/2000/svg\" style=\"width:100%;min-width:{:.0}px\" \
          viewBox=\"0 0 {total_width:.0} {height:.0}\" role=\"img\" aria-label=\"Timeline of the run\">",
@@ -134,7 +136,8 @@ fn picture(
             violation.checker,
             violation.what
         );
-        let (x, bottom) = (canvas.x(violation.at_ms), canvas.bottom);
+        let x = canvas.x(violation.at_ms);
+        let bottom = canvas.bottom;
         canvas.add(&format!(
             "<g><line x1=\"{x:.1}\" y1=\"14\" x2=\"{x:.1}\" y2=\"{bottom:.0}\" stroke=\"#c1121f\" stroke-width=\"2.5\"/>\
              <path d=\"M{x:.1} 4l6 10h-12z\" fill=\"#c1121f\"/>{}</g>",
@@ -184,7 +187,8 @@ impl Canvas {
 
     /// Returns the position of a time, or the nearer edge if it is outside the picture.
     fn x(&self, ms: u64) -> f64 {
-        let (from_ms, until_ms) = (*self.window.start(), *self.window.end());
+        let from_ms = *self.window.start();
+        let until_ms = *self.window.end();
         LEFT_MARGIN + to_f64(ms.clamp(from_ms, until_ms) - from_ms) * self.scale()
     }
 
@@ -268,7 +272,8 @@ impl Canvas {
     }
 
     fn axis(&mut self, labels: Option<&[(u64, String)]>) {
-        let (bottom, mut steps) = (self.bottom, [1, 2, 5, 10, 30, 60].into_iter());
+        let bottom = self.bottom;
+        let mut steps = [1, 2, 5, 10, 30, 60].into_iter();
         let step = steps.find(|step| to_f64(*step) * self.scale() * 1_000.0 >= 44.0);
         let in_seconds = self.window.start().div_ceil(1_000)..=self.window.end() / 1_000;
         let in_seconds = in_seconds.filter(|at| at.is_multiple_of(step.unwrap_or(300)));
@@ -317,9 +322,10 @@ impl Canvas {
                     pauses.push((at, *until, title));
                 }
                 EventKind::Sync { ms, failed } => {
-                    let (colour, what) = match failed {
-                        true => ("#c1121f", "a sync fails".to_owned()),
-                        false => ("#7a4a12", format!("a sync takes {ms} ms")),
+                    let (colour, what) = if *failed {
+                        ("#c1121f", "a sync fails".to_owned())
+                    } else {
+                        ("#7a4a12", format!("a sync takes {ms} ms"))
                     };
                     marks.push((at, colour, format!("{} n{node}: {what}", seconds(at))));
                 }
@@ -360,7 +366,8 @@ impl Canvas {
             NodePhase::Off(why) => shortened(why, 300),
             NodePhase::Is(_, term) => format!("term {term}"),
         };
-        let (since, until) = (seconds(lasts.start), seconds(lasts.end));
+        let since = seconds(lasts.start);
+        let until = seconds(lasts.end);
         let title = format!("n{node} {what}, {since} to {until}: {detail}");
         self.bar(lasts.start, lasts.end, y, 22.0, colour, &title);
         let x = self.x(lasts.start);
@@ -440,19 +447,23 @@ impl Canvas {
             seconds(*asked_ms),
             seconds(ended_ms)
         );
-        let (sent_x, x, y) = (self.x(*asked_ms), self.x(ended_ms), y + row);
-        let wait = match x - sent_x >= RESPONSE_WIDTH {
-            true => format!(
+        let sent_x = self.x(*asked_ms);
+        let x = self.x(ended_ms);
+        let y = y + row;
+        let wait = if x - sent_x >= RESPONSE_WIDTH {
+            format!(
                 "<path d=\"M{sent_x:.1} {:.1}H{x:.1}\" stroke=\"#aab1bb\"/>",
                 y + 2.5
-            ),
-            false => String::new(),
+            )
+        } else {
+            String::new()
         };
-        let mark = match self.window.contains(&ended_ms) {
-            true => format!(
+        let mark = if self.window.contains(&ended_ms) {
+            format!(
                 "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{RESPONSE_WIDTH}\" height=\"5\" fill=\"{colour}\"/>"
-            ),
-            false => String::new(),
+            )
+        } else {
+            String::new()
         };
         self.add(&format!("<g>{wait}{mark}{}</g>", tooltip(&title)));
     }
@@ -466,12 +477,14 @@ impl Canvas {
                 _ => fault.nodes(),
             };
             let leader_suffix = leader.map_or(String::new(), |leader| format!(": n{leader}"));
-            let (since, until) = (lasts.start, lasts.end.min(self.end_ms));
+            let since = lasts.start;
+            let until = lasts.end.min(self.end_ms);
             if !self.shows(since, until) {
                 continue;
             }
             let title = format!("{fault}{leader_suffix}, {} to {}", seconds(since), seconds(until));
-            let (x, width) = (self.x(since), (self.x(until) - self.x(since)).max(1.0));
+            let x = self.x(since);
+            let width = (self.x(until) - self.x(since)).max(1.0);
             for node in nodes {
                 let y = self.lane_y(node) - 3.0;
                 self.add(&format!(
@@ -520,7 +533,8 @@ impl Canvas {
                 "{} {asset} of epoch {epoch} sealed, version {version}{certificate}",
                 seconds(at)
             );
-            let (x, height) = (self.x(at), 10.0 + 8.0 * to_f64((*version).min(3)));
+            let x = self.x(at);
+            let height = 10.0 + 8.0 * to_f64((*version).min(3));
             let foot = y + SEALS_HEIGHT - 4.0;
             if self.window.contains(&at) {
                 self.add(&format!(
@@ -546,7 +560,8 @@ impl Canvas {
                 continue;
             };
             let text = counted(waiting.seals, "seal(s) without a certificate");
-            let (x, width) = (self.x(fault.from_ms), 6.0 * to_f64(text.len() as u64));
+            let x = self.x(fault.from_ms);
+            let width = 6.0 * to_f64(text.len() as u64);
             if x >= next_free_x && x + width <= self.x(fault.until_ms) {
                 next_free_x = x + width;
                 self.add(&format!(
@@ -561,7 +576,8 @@ impl Canvas {
 
     /// Draws a marker for each fault, and its label in the first row that is free at that position.
     fn faults(&mut self, timeline: &Timeline) {
-        let (mut previous, quiet) = (None, self.quiet_ms);
+        let mut previous = None;
+        let quiet = self.quiet_ms;
         let lanes_y = self.lanes_y;
         for event in &timeline.events {
             let (text, title) = match &event.what {
@@ -594,9 +610,10 @@ impl Canvas {
             let title = tooltip(&format!("{} {title}", seconds(event.at_ms)));
             let y = 36.0 + ROW_HEIGHT * to_f64(row.unwrap_or(LABEL_ROWS - 1) as u64);
             // The final checks' faults are hollow and pale, to keep them apart from the scenario's.
-            let (dot, ink) = match event.at_ms > quiet {
-                true => ("#fff", "#737b85"),
-                false => ("#3b424b", "#1b1f24"),
+            let (dot, ink) = if event.at_ms > quiet {
+                ("#fff", "#737b85")
+            } else {
+                ("#3b424b", "#1b1f24")
             };
             let mut drawn = format!(
                 "<g><line x1=\"{x:.1}\" y1=\"{y:.1}\" x2=\"{x:.1}\" y2=\"{lanes_y:.1}\" stroke=\"#9aa1ab\"/>\

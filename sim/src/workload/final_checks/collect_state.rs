@@ -129,7 +129,8 @@ impl Client {
         epochs.extend(journals.iter().map(|(_, epoch)| *epoch));
         // With automatic sealing, the nodes also seal epochs that no client named.
         if self.load.seals_after.is_some() {
-            let (node, all) = (self.healthy_nodes()[0], json!({"limit": 1_000}));
+            let node = self.healthy_nodes()[0];
+            let all = json!({"limit": 1_000});
             let listed = self
                 .call_with_retry(node, "balancing.epochs", &all, None)
                 .await?

@@ -424,7 +424,8 @@ impl Client {
     /// their grace period.
     pub(super) async fn check_auto_seals(&mut self, grace_epochs: u64) -> Result<(), String> {
         // These meters have no downstream assets and need no approval.
-        let (meter, open_meter) = ("sealed-by-itself", "not-over");
+        let meter = "sealed-by-itself";
+        let open_meter = "not-over";
         let now = self.ledger_ms().await?;
         let newest = now / EPOCH_LENGTH_MS;
         let not_due = BTreeSet::from([newest - grace_epochs, newest]);
@@ -437,7 +438,9 @@ impl Client {
             self.await_auto_seal(meter, epoch, AUTO_SEAL_TIMEOUT).await?;
         }
         // A held seal must not block older epochs, and must be retried.
-        let (audited, held, older) = ("sealed-when-approved", AUTO_SEAL_EPOCH + 3, AUTO_SEAL_EPOCH + 2);
+        let audited = "sealed-when-approved";
+        let held = AUTO_SEAL_EPOCH + 3;
+        let older = AUTO_SEAL_EPOCH + 2;
         self.call_any_node("asset.upsert", &json!({"assetId": audited}))
             .await?;
         let rule = json!({"assetId": audited, "approvals": 1});
@@ -538,7 +541,8 @@ impl Client {
                     let answer =
                         answer.map_err(|error| format!("n{node} did not answer {action}: {error}"))?;
                     if (answer.status, &answer.body["error"]["code"]) != (503, &json!("alarm")) {
-                        let (status, body) = (answer.status, answer.body);
+                        let status = answer.status;
+                        let body = answer.body;
                         return Err(format!(
                             "n{node} has an alarm but answered {action} with {status} {body}"
                         ));
@@ -561,7 +565,8 @@ impl Client {
     pub(super) async fn check_time_advances(&mut self) -> Result<(), String> {
         /// The leader of an idle cluster advances ledger time every 20 s.
         const AT_LEAST_MS: u64 = 20_000;
-        let (healthy, local) = (self.healthy_nodes(), "cluster.status?consistency=local");
+        let healthy = self.healthy_nodes();
+        let local = "cluster.status?consistency=local";
         let mut before = BTreeMap::new();
         for node in &healthy {
             before.insert(

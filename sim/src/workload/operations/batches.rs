@@ -24,10 +24,8 @@ impl Client {
         let community = Arc::clone(&self.community);
         let mut items = Vec::new();
         for _ in 0..self.rng.within(1..=3) {
-            let (meter, street) = (
-                self.rng.pick(&community.meters),
-                *self.rng.pick(&["east", "west"]),
-            );
+            let meter = self.rng.pick(&community.meters);
+            let street = *self.rng.pick(&["east", "west"]);
             let rule = json!({"from": street, "to": street});
             items.push(json!({"assetId": meter.id, "balancerule": rule, "moved": self.operation_count}));
         }

@@ -39,16 +39,16 @@ impl Client {
         let timeout = Duration::from_millis(*self.rng.pick(&[300, 1_000, 5_000, 12_000]));
         let mut requests: Vec<(String, Reported, Value, Duration)> = Vec::new();
         // Send them at once or staggered. If staggered, settlements in the same envelope have waited for different times.
-        let max_delay_ms = match self.rng.chance(PerMillion::percent(40)) {
-            true => *self.rng.pick(&[20, 300]),
-            false => 0,
+        let max_delay_ms = if self.rng.chance(PerMillion::percent(40)) {
+            *self.rng.pick(&[20, 300])
+        } else {
+            0
         };
-        let contract = match self.rng.chance(CONTRACT_CHANCE) {
-            true => {
-                let n = 1_000 + self.rng.below(1_000_000);
-                community.draw_contract(&mut self.rng, n)
-            }
-            false => None,
+        let contract = if self.rng.chance(CONTRACT_CHANCE) {
+            let n = 1_000 + self.rng.below(1_000_000);
+            community.draw_contract(&mut self.rng, n)
+        } else {
+            None
         };
         // If there is a contract, only its parties report. Otherwise any meter does.
         let reports = |meter: &&Member| {
@@ -78,7 +78,8 @@ impl Client {
             if let Some((_, previous, previous_body, _)) = requests.last()
                 && self.rng.chance(IDENTICAL_CHANCE)
             {
-                (settled, body) = (previous.clone(), previous_body.clone());
+                settled = previous.clone();
+                body = previous_body.clone();
                 self.history.lock().count("the same settled twice");
             }
             trace::record(format_args!(
@@ -88,11 +89,13 @@ impl Client {
             requests.push((key, settled, body, delay));
         }
         let calls = self.pool.iter_mut().zip(&requests);
-        let (history, time) = (&self.history, &self.time);
+        let history = &self.history;
+        let time = &self.time;
         // Sometimes they share a binary stream, on which responses arrive in any order.
-        let stream = match self.rng.chance(PerMillion::percent(30)) {
-            true => self.http.stream(node, timeout).await.ok(),
-            false => None,
+        let stream = if self.rng.chance(PerMillion::percent(30)) {
+            self.http.stream(node, timeout).await.ok()
+        } else {
+            None
         };
         let calls = calls.map(async |(http, (_, settled, body, delay))| {
             tokio::time::sleep(*delay).await;

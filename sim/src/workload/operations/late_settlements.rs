@@ -30,14 +30,17 @@ impl Client {
     pub(super) async fn settle_after_seal(&mut self) {
         let community = Arc::clone(&self.community);
         let mut readers = std::mem::take(&mut self.pool);
-        let (history, time) = (Arc::clone(&self.history), self.time.clone());
+        let history = Arc::clone(&self.history);
+        let time = self.time.clone();
         let now = || time.now_ms();
         let nodes: Vec<u64> = (0..READERS).map(|_| self.any_node()).collect();
         let meter = self.rng.pick(&community.meters);
         let back = self.rng.within(LATE_EPOCHS + 1..=LATE_EPOCHS + 3);
         let epoch = (self.epoch() - back).max(FIRST_EPOCH - LATE_EPOCHS + 1);
         let done = Cell::new(false);
-        let (done, history, now) = (&done, &history, &now);
+        let done = &done;
+        let history = &history;
+        let now = &now;
         let reading = readers
             .iter_mut()
             .zip(nodes)
@@ -64,9 +67,10 @@ impl Client {
             self.pause(0..=ARCHIVING_MS).await;
             let mut settles = Vec::new();
             for epoch in [epoch, epoch - 1] {
-                let meter = match self.rng.chance(PerMillion::percent(50)) {
-                    true => polled,
-                    false => self.rng.pick(&community.meters),
+                let meter = if self.rng.chance(PerMillion::percent(50)) {
+                    polled
+                } else {
+                    self.rng.pick(&community.meters)
                 };
                 settles.push(Reported {
                     meter: meter.id.clone(),

@@ -123,7 +123,8 @@ impl Client {
         let community = Arc::clone(&self.community);
         let epoch = self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1));
         let label = format!("{}-{}", self.name, self.operation_count);
-        let (mut settles, mut rows) = (Vec::new(), Vec::new());
+        let mut settles = Vec::new();
+        let mut rows = Vec::new();
         for (position, meter) in community.meters.iter().enumerate() {
             if self.rng.chance(PerMillion::percent(60)) {
                 let consumption = amount(&mut self.rng, meter.produces);
@@ -173,7 +174,8 @@ impl Client {
     async fn settle_week(&mut self) {
         let community = Arc::clone(&self.community);
         let Some(week) = &community.week else { return };
-        let (epoch, first) = (self.epoch(), self.rng.below(672));
+        let epoch = self.epoch();
+        let first = self.rng.below(672);
         let mut settles = Vec::new();
         for quarter in first..first + self.rng.within(1..=4) {
             for (meter, wh) in week.readings(usize::try_from(quarter).unwrap_or(0)) {
@@ -251,7 +253,8 @@ impl Client {
         if self.rng.chance(PerMillion::percent(15)) {
             return self.read_balance(node, &asset, epoch).await;
         }
-        let (history, now) = (&self.history, || self.time.now_ms());
+        let history = &self.history;
+        let now = || self.time.now_ms();
         read(history, now, &mut self.http, node, (&asset, epoch), local).await;
     }
 
@@ -374,9 +377,10 @@ pub(super) async fn journal_within(
     local: bool,
     timeout: Duration,
 ) -> Option<Read> {
-    let action = match local {
-        true => "balancing.journal?consistency=local",
-        false => "balancing.journal",
+    let action = if local {
+        "balancing.journal?consistency=local"
+    } else {
+        "balancing.journal"
     };
     let body = json!({"assetId": asset, "epoch": epoch});
     let asked = history.lock().moment(now_ms());

@@ -38,9 +38,11 @@ impl Client {
         let community = Arc::clone(&self.community);
         let meter = self.rng.pick(&community.meters);
         let epoch = self.epoch();
-        let (node, other) = (self.leader_or_any().await, self.any_node());
+        let node = self.leader_or_any().await;
+        let other = self.any_node();
         let journal_id = (meter.id.as_str(), epoch);
-        let (history, time) = (Arc::clone(&self.history), self.time.clone());
+        let history = Arc::clone(&self.history);
+        let time = self.time.clone();
         let now = || time.now_ms();
         let mut readers = std::mem::take(&mut self.pool);
         let (reading, last) = readers.split_at_mut(READERS);

@@ -79,7 +79,8 @@ impl Client {
     /// Adds contracts that share a producer's output among some neighbours, by fixed shares or by demand.
     async fn add_shared_contracts(&mut self) {
         let community = Arc::clone(&self.community);
-        let (owner, others) = (&community.meters[0], &community.meters[1..]);
+        let owner = &community.meters[0];
+        let others = &community.meters[1..];
         let share = *self.rng.pick(&[None, Some(0.333_333), Some(0.5), Some(0.25)]);
         let first = self.rng.below(1_000_000);
         for n in 0..self.rng.within(2..=3) {
@@ -133,7 +134,8 @@ impl Client {
                 ("meritorder.set", body)
             }
             _ => {
-                let (meter, street) = (self.rng.pick(&community.meters), *self.rng.pick(&GROUPS));
+                let meter = self.rng.pick(&community.meters);
+                let street = *self.rng.pick(&GROUPS);
                 let rule = json!({"from": street, "to": street});
                 let body = json!({"assetId": meter.id, "balancerule": rule, "valid_from": valid_from});
                 ("asset.upsert", body)

@@ -92,7 +92,8 @@ impl Client {
 
     /// Usually returns the holder's key, and otherwise another holder's key or a revoked one.
     pub(super) fn usual_signer(&mut self, holder: Holder) -> Signer {
-        let (party, former) = (self.party(), self.directory.borrow().former_keys());
+        let party = self.party();
+        let former = self.directory.borrow().former_keys();
         let others = [
             Holder::Admin(0),
             Holder::Operator(party),
@@ -187,13 +188,16 @@ impl Client {
             return None;
         }
         trace::record(format_args!("{name}: {holder:?} signs {action:?}"));
-        let (nonce, asked) = (checkers::clients::exactly_once::nonce(&name), self.moment());
-        let (mut response, mut in_doubt) = (None, false);
+        let nonce = checkers::clients::exactly_once::nonce(&name);
+        let asked = self.moment();
+        let mut response = None;
+        let mut in_doubt = false;
         for (_, position) in (0..attempts).zip(position..) {
             let not_after = Timestamp::ZERO.plus(self.directory.borrow().now_ms + LIFETIME_MS);
             let envelope = sign_envelope(key, self.load.cluster, nonce, not_after, action.clone());
             let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
-            let (members, began_ms) = (self.members(), self.time.now_ms());
+            let members = self.members();
+            let began_ms = self.time.now_ms();
             let node = members[position % members.len()];
             let result = self.call(node, SUBMIT, &body).await;
             record_attempt(&name, node, SUBMIT, began_ms, &result);

@@ -40,7 +40,8 @@ impl Client {
             }
         }
         self.phase("the nodes seal by the policy");
-        let (params, node) = (json!({"assetId": METER, "epoch": epoch}), self.healthy_nodes()[0]);
+        let params = json!({"assetId": METER, "epoch": epoch});
+        let node = self.healthy_nodes()[0];
         while self.read_as_auditor(node, "balancing.isSealed", &params).await? != true {
             self.pause(200..=400).await;
         }
@@ -115,7 +116,8 @@ impl Client {
     /// Reads a node's final state, including the journals of all meters with reported values and the proofs for its share of the
     /// epochs.
     async fn collect(&mut self, node: u64, is_in_share: impl Fn(u64) -> bool) -> Result<Shown, String> {
-        let (none, mut shown) = (json!({}), Shown::default());
+        let none = json!({});
+        let mut shown = Shown::default();
         while shown
             .blocks
             .last()

@@ -62,7 +62,8 @@ async fn run(
     services: Arc<Mutex<Services>>,
     rest: Rest,
 ) -> Result<(), String> {
-    let (network, time): (Arc<dyn raft::Network>, _) = (Arc::new(machine.network), machine.time);
+    let network: Arc<dyn raft::Network> = Arc::new(machine.network);
+    let time = machine.time;
     let directory = Rc::new(RefCell::new(Directory::new(load.seed)));
     let client = |name: &str| Client {
         name: name.to_owned(),
@@ -96,10 +97,8 @@ async fn run(
     let market = async {
         if load.mix["market"] > 0 {
             client("fair").appoint_trader().await?;
-            let (http, key) = (
-                Http::named(Arc::clone(&network), "trader"),
-                directory.borrow().key(Holder::Trader),
-            );
+            let http = Http::named(Arc::clone(&network), "trader");
+            let key = directory.borrow().key(Holder::Trader);
             let mut trader = Trader::new(
                 Arc::clone(&load),
                 http,

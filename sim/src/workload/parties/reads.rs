@@ -41,7 +41,8 @@ impl Client {
         let expires_ms =
             1_000 * (now_s - 5 + *self.rng.pick(&[0, 6, 600, 600, 600, 600, 600, 600, 600, 600]));
         let issue = |cluster| reader_token::issue(&key, cluster, Timestamp::ZERO.plus(expires_ms));
-        let (own, foreign) = (issue(self.load.cluster), issue(Digest([0xee; 32])));
+        let own = issue(self.load.cluster);
+        let foreign = issue(Digest([0xee; 32]));
         let (token, credential) = match self.rng.below(20) {
             0 => (None, Credential::Missing),
             1 => (Some(foreign), Credential::Invalid),
@@ -56,14 +57,17 @@ impl Client {
                 (Some(own), Credential::Token { key, expires_ms })
             }
         };
-        let (action, name) = (*self.rng.pick(&ROUTES), *self.rng.pick(&ASSETS));
+        let action = *self.rng.pick(&ROUTES);
+        let name = *self.rng.pick(&ASSETS);
         let params = match action {
             "balancing.late" | "asset.find" | "contract.list" => json!({}),
             "asset.get" => json!({"assetId": asset(party, name)}),
             _ => json!({"assetId": asset(party, name), "epoch": epoch}),
         };
-        let (members, local) = (self.members(), self.chance(10));
-        let (node, asked) = (*self.rng.pick(&members), self.moment());
+        let members = self.members();
+        let local = self.chance(10);
+        let node = *self.rng.pick(&members);
+        let asked = self.moment();
         let path = format!("{action}{}", if local { "?consistency=local" } else { "" });
         self.http.token = token;
         let response = self.call(node, &path, &params).await;

@@ -44,7 +44,8 @@ impl Client {
 
     /// The admins appoint a party's operator and metering, and the operator creates its assets.
     pub(super) async fn set_up_party(mut self, party: usize) -> Result<(), String> {
-        let (operator, scope) = (Holder::Operator(party), format!("{}/", PARTIES[party]));
+        let operator = Holder::Operator(party);
+        let scope = format!("{}/", PARTIES[party]);
         for (holder, role) in [
             (operator, Role::Operator),
             (Holder::Metering(party), Role::Metering),
@@ -178,23 +179,20 @@ impl Client {
     }
 
     async fn meter(&mut self, party: usize) {
-        let (meter, ago) = (
-            *self.rng.pick(&ASSETS[1..]),
-            *self
-                .rng
-                .pick(&[0, 0, 0, 0, 1, 2, CORRECTION_EPOCHS, CORRECTION_EPOCHS + 1]),
-        );
-        let (signer, value) = (
-            self.usual_signer(Holder::Metering(party)),
-            self.value(asset(party, meter), ago),
-        );
+        let meter = *self.rng.pick(&ASSETS[1..]);
+        let ago = *self
+            .rng
+            .pick(&[0, 0, 0, 0, 1, 2, CORRECTION_EPOCHS, CORRECTION_EPOCHS + 1]);
+        let signer = self.usual_signer(Holder::Metering(party));
+        let value = self.value(asset(party, meter), ago);
         self.submit_and_track(&signer, value).await;
     }
 
     /// The party offers its roof's energy to another party, which may confirm later.
     async fn propose(&mut self, party: usize) {
         let other = (party + 1 + self.rng.index(PARTIES.len() - 1)) % PARTIES.len();
-        let (current, notice) = (self.directory.borrow().epoch(), self.rng.below(3));
+        let current = self.directory.borrow().epoch();
+        let notice = self.rng.below(3);
         let mut terms = Terms {
             id: id(&self.next_name()),
             asset: asset(party, "roof"),
@@ -242,7 +240,8 @@ impl Client {
             return;
         }
         let (contract, parties) = self.rng.pick(&contracts).clone();
-        let (suspend, activate) = (Change::Suspend, Change::Activate);
+        let suspend = Change::Suspend;
+        let activate = Change::Activate;
         let change = *self.rng.pick(&[
             suspend,
             suspend,
@@ -289,9 +288,10 @@ impl Client {
     async fn invite(&mut self, party: usize) {
         let scope = format!("{}/{}", PARTIES[party], self.rng.pick(&["", "", "roof"]));
         let grant = self.grant(Holder::Guest(party), Role::Reader, &scope);
-        let action = match self.chance(55) {
-            true => Action::Grant { grant },
-            false => Action::Revoke { grant },
+        let action = if self.chance(55) {
+            Action::Grant { grant }
+        } else {
+            Action::Revoke { grant }
         };
         let signer = self.usual_signer(Holder::Operator(party));
         self.submit_and_track(&signer, action).await;

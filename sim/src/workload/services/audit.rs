@@ -40,9 +40,10 @@ impl Client {
                 return Ok(());
             }
         }
-        match self.is_cluster_intact() {
-            true => Err(format!("{ATTEMPTS} requests to healthy nodes gave no log")),
-            false => Ok(()),
+        if self.is_cluster_intact() {
+            Err(format!("{ATTEMPTS} requests to healthy nodes gave no log"))
+        } else {
+            Ok(())
         }
     }
 

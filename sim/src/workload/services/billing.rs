@@ -53,7 +53,8 @@ pub(in crate::workload) struct Biller {
 fn terms() -> Terms {
     let mut terms = Terms::new("EUR".to_owned(), Calendar::default(), EPOCHS.start);
     let mut tariff = Tariff::default();
-    (tariff.monthly_fee, tariff.vat) = (Schedule::fixed(450_000_000), Schedule::fixed(190_000));
+    tariff.monthly_fee = Schedule::fixed(450_000_000);
+    tariff.vat = Schedule::fixed(190_000);
     terms.tariffs = vec![tariff];
     for id in MEMBERS {
         let mut member = Member::new(id.to_owned(), 0, EPOCHS, vec![Meter::new(id.to_owned(), EPOCHS)]);
@@ -61,7 +62,8 @@ fn terms() -> Terms {
         terms.members.push(member);
     }
     let mut agreement = Agreement::new("ppa".to_owned(), 0, 1, EPOCHS, Schedule::fixed(213_700));
-    (agreement.has_vat, agreement.at_most) = (true, Some(2_000));
+    agreement.has_vat = true;
+    agreement.at_most = Some(2_000);
     terms.agreements = vec![agreement];
     terms.sharing = Some(Sharing::new(Schedule::fixed(149_900), true));
     terms
@@ -191,7 +193,8 @@ impl Biller {
                 .await
                 .is_some()
             {
-                (run.at_ms, run.is_recorded) = (self.client.time.now_ms(), true);
+                run.at_ms = self.client.time.now_ms();
+                run.is_recorded = true;
                 self.client.services.lock().billing_runs.push(run);
             }
         }
@@ -218,8 +221,12 @@ impl Biller {
         if !run.is_recorded && body["record"].is_null() {
             return None;
         }
-        (run.at_ms, run.node, run.body) = (self.client.time.now_ms(), node, body);
-        (run.community, run.month, run.last_epoch) = (NAME.to_owned(), month.to_owned(), last_epoch);
+        run.at_ms = self.client.time.now_ms();
+        run.node = node;
+        run.body = body;
+        run.community = NAME.to_owned();
+        run.month = month.to_owned();
+        run.last_epoch = last_epoch;
         self.client.services.lock().billing_runs.push(run.clone());
         Some(run)
     }

@@ -33,15 +33,17 @@ impl Client {
         for _ in 0..FINAL_BILLS {
             issued |= self.request_bill(first..=first + MAX_EPOCHS - 1).await;
         }
-        match issued || !self.is_cluster_intact() {
-            true => Ok(()),
-            false => Err(format!("{FINAL_BILLS} requests to healthy nodes gave no bill")),
+        if issued || !self.is_cluster_intact() {
+            Ok(())
+        } else {
+            Err(format!("{FINAL_BILLS} requests to healthy nodes gave no bill"))
         }
     }
 
     /// Requests the bill of a random asset, and returns whether it was issued.
     async fn request_bill(&mut self, epochs: RangeInclusive<u64>) -> bool {
-        let (node, asset) = (self.service_node(), self.rng.pick(&self.community.assets).clone());
+        let node = self.service_node();
+        let asset = self.rng.pick(&self.community.assets).clone();
         let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end()});
         let known_index = {
             let history = self.history.lock();

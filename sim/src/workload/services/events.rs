@@ -25,7 +25,9 @@ struct Parser {
 impl Parser {
     fn new(node: u64, asset: Option<String>, last_id: String) -> Self {
         let mut batch = EventBatch::default();
-        (batch.node, batch.asset, batch.after) = (node, asset, index_of(&last_id));
+        batch.node = node;
+        batch.asset = asset;
+        batch.after = index_of(&last_id);
         Parser {
             line: Vec::new(),
             kind: String::new(),
@@ -59,7 +61,8 @@ impl Parser {
             ("id", _) => {
                 let next = Parser::new(self.batch.node, self.batch.asset.clone(), value.to_owned());
                 let mut batch = std::mem::replace(self, next).batch;
-                (batch.at_ms, batch.until) = (now_ms, self.batch.after);
+                batch.at_ms = now_ms;
+                batch.until = self.batch.after;
                 return Some(batch);
             }
             _ => {}
@@ -94,7 +97,8 @@ impl Client {
 
     /// Records the events of one connection until it ends.
     async fn listen(&self, parser: &mut Parser) -> Option<()> {
-        let (node, asset) = (parser.batch.node, parser.batch.asset.as_deref());
+        let node = parser.batch.node;
+        let asset = parser.batch.asset.as_deref();
         let mut body = self.http.events(node, asset, &parser.last_id).await?;
         self.history.lock().count("an event stream resumed");
         loop {

@@ -53,7 +53,8 @@ impl Forwarder {
             is_fed_in: false,
             max_watts: 12_000,
         });
-        let (mut wh, mut measured) = (5_000_000, Forwarded::default());
+        let mut wh = 5_000_000;
+        let mut measured = Forwarded::default();
         let mut queue = vec![(FIRST_EPOCH * EPOCH_MS, wh)];
         // A register that moves in steps has this resolution, and is refreshed once in an epoch.
         let resolution = *client.rng.pick(&[None, Some(1), Some(100)]);
@@ -89,7 +90,8 @@ impl Forwarder {
 
     /// Spreads the messages over the time of the faults.
     pub(super) async fn work(&mut self) {
-        let (max_pause_ms, mut is_cut_off) = (self.client.load.busy_until_ms() / 10 + 1, false);
+        let max_pause_ms = self.client.load.busy_until_ms() / 10 + 1;
+        let mut is_cut_off = false;
         loop {
             self.client.pause(1..=max_pause_ms).await;
             self.receive();
@@ -115,9 +117,10 @@ impl Forwarder {
         let deadline_ms = self.client.time.now_ms() + FINISH_MS;
         while self.deliver().await.is_none() {
             if self.client.time.now_ms() >= deadline_ms {
-                return match self.client.is_cluster_intact() {
-                    true => Err(format!("its totals could not be booked within {FINISH_MS} ms")),
-                    false => Ok(()),
+                return if self.client.is_cluster_intact() {
+                    Err(format!("its totals could not be booked within {FINISH_MS} ms"))
+                } else {
+                    Ok(())
                 };
             }
             self.client.pause(200..=1_500).await;
@@ -155,7 +158,9 @@ impl Forwarder {
 
     /// Delivers all that is due through one node, or returns `None`.
     async fn deliver(&mut self) -> Option<()> {
-        let (node, mut sent, mut totals) = (self.client.service_node(), Vec::new(), Vec::new());
+        let node = self.client.service_node();
+        let mut sent = Vec::new();
+        let mut totals = Vec::new();
         for due in self.site.due(self.now_ms, false) {
             let statements = self.statements(node, due.epoch).await?;
             let Plan::Send { drawn, mark, .. } = self.site.plan(&due, &statements, &[]) else {

@@ -18,7 +18,8 @@ const INTERVAL: Duration = Duration::from_millis(250);
 impl Workload {
     /// Keeps starting reads, without waiting for the earlier ones.
     pub(super) async fn read_from_cut_off_nodes(&self) {
-        let (mut cursor, mut cut_off) = (0, BTreeSet::new());
+        let mut cursor = 0;
+        let mut cut_off = BTreeSet::new();
         let mut reads = FuturesUnordered::new();
         loop {
             timeline::update_cut_off(&mut cursor, &mut cut_off);
@@ -32,7 +33,8 @@ impl Workload {
     }
 
     async fn read_patiently(&self, node: u64) {
-        let (mut http, now) = (self.http("isolation"), || self.time.now_ms());
+        let mut http = self.http("isolation");
+        let now = || self.time.now_ms();
         let journal_id = (self.community.meters[0].id.as_str(), FIRST_EPOCH);
         let timeout = Duration::from_millis(self.load.request_ms + 500);
         let read = journal_within(&self.history, now, &mut http, node, journal_id, false, timeout).await;

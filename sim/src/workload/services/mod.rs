@@ -33,7 +33,8 @@ impl Workload {
         let is_enabled = |service: &str| self.load.mix[service] > 0;
         let client = |service: &str| is_enabled(service).then(|| self.client(service));
         let mut biller = client("billing").map(|client| Biller::new(client, self.gateway.clone()));
-        let (load, history) = (Arc::clone(&self.load), Arc::clone(&self.history));
+        let load = Arc::clone(&self.load);
+        let history = Arc::clone(&self.history);
         let mut trader = is_enabled("market").then(|| {
             Trader::new(
                 load,
@@ -102,9 +103,10 @@ impl Client {
     /// Picks any node while there are faults, and a healthy one afterwards.
     fn service_node(&mut self) -> u64 {
         let healthy = self.healthy_nodes();
-        match self.time.now_ms() < self.load.until_ms || healthy.is_empty() {
-            true => self.any_node(),
-            false => *self.rng.pick(&healthy),
+        if self.time.now_ms() < self.load.until_ms || healthy.is_empty() {
+            self.any_node()
+        } else {
+            *self.rng.pick(&healthy)
         }
     }
 

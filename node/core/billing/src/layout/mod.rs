@@ -29,11 +29,12 @@ pub fn actions(ledger: &Ledger, ids: &Ids, terms: &Terms, series: &SeriesSet) ->
 
 /// Fails unless the ledger's rules and contracts are exactly those of the terms.
 pub fn check(ledger: &Ledger, ids: &Ids, terms: &Terms) -> Result<(), Error> {
-    match Plan::of_layout(ids, terms, &Observed::of_layout(ledger, ids))?.is_empty() {
-        true => Ok(()),
-        false => Err(Error::Layout(format!(
+    if Plan::of_layout(ids, terms, &Observed::of_layout(ledger, ids))?.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::Layout(format!(
             "the meters and contracts of `{}` don't match its recorded terms; run `gridseal community apply` to complete them",
             ids.name()
-        ))),
+        )))
     }
 }

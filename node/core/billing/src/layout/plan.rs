@@ -126,7 +126,9 @@ impl Plan {
         if let Some(what) = &observed.interference {
             return Err(Error::Layout(what.clone()));
         }
-        let (wanted, mut plan, none) = (Wanted::new(ids, terms)?, Plan::default(), History::new());
+        let wanted = Wanted::new(ids, terms)?;
+        let mut plan = Plan::default();
+        let none = History::new();
         for asset in wanted
             .assets()
             .chain(observed.rules.keys())

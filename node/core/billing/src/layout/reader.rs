@@ -107,7 +107,8 @@ impl Reader {
         rows: impl IntoIterator<Item = Row>,
         quantities: &mut Quantities,
     ) -> Result<(), Error> {
-        let (mut obsolete, mut traded) = (0, BTreeMap::new());
+        let mut obsolete = 0;
+        let mut traded = BTreeMap::new();
         for row in rows {
             // A reversal counts against the direction that it takes back.
             let signed = row.signed();
@@ -140,7 +141,8 @@ impl Reader {
         }
         for member in &mut quantities.members {
             let own_use = member.drawn.min(member.produced);
-            (member.drawn, member.fed_in) = (member.drawn - own_use, member.produced - own_use);
+            member.drawn -= own_use;
+            member.fed_in = member.produced - own_use;
         }
         let reason = match traded.into_iter().find(|(_, energy)| *energy != 0) {
             _ if obsolete != 0 => format!("{obsolete} Wh were delivered under earlier terms; seal it again"),

@@ -101,15 +101,16 @@ impl Wanted {
 
     /// Each agreement ranks behind the earlier ones of its seller and of its buyer, so no tie is left to the contracts' ages.
     fn add_agreements(&mut self, ids: &Ids, terms: &Terms) -> Result<(), Error> {
-        let (mut last_sale, mut last_purchase) =
-            (vec![0_i64; terms.members.len()], vec![0; terms.members.len()]);
+        let mut last_sale = vec![0_i64; terms.members.len()];
+        let mut last_purchase = vec![0; terms.members.len()];
         let mut firm = 0_i64;
         for agreement in terms
             .agreements
             .iter()
             .filter(|agreement| agreement.difference.is_none())
         {
-            let (seller, buyer) = (&terms.members[agreement.seller], &terms.members[agreement.buyer]);
+            let seller = &terms.members[agreement.seller];
+            let buyer = &terms.members[agreement.buyer];
             let span = overlap(&agreement.span, &overlap(&seller.span, &buyer.span));
             if span.is_empty() {
                 continue;
@@ -136,7 +137,8 @@ impl Wanted {
                 ))
             })?;
             let priority = last_sale[agreement.seller].max(last_purchase[agreement.buyer]) + 1;
-            (last_sale[agreement.seller], last_purchase[agreement.buyer]) = (priority, priority);
+            last_sale[agreement.seller] = priority;
+            last_purchase[agreement.buyer] = priority;
             self.contracts.push(Contract {
                 agreement: Some(agreement.id.clone()),
                 seller: sales,
@@ -152,7 +154,8 @@ impl Wanted {
 
     /// Gives a seller's surplus an asset of its own, which it returns. With one asset, the member would resell what it buys.
     fn separate_sales(&mut self, ids: &Ids, seller: &Member, span: &Span) -> Result<AssetId, Error> {
-        let (house, sales) = (ids.asset("house", &seller.id)?, ids.asset("sales", &seller.id)?);
+        let house = ids.asset("house", &seller.id)?;
+        let sales = ids.asset("sales", &seller.id)?;
         if !self.rules.contains_key(&sales) {
             self.link(&house, ALWAYS, &ids.member(&seller.id)?, Some(&sales));
             self.link(&sales, ALWAYS, &ROOT, Some(&ids.community()));

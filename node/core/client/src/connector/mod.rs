@@ -35,9 +35,10 @@ pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
     let stream = TcpStream::connect(local.as_deref().unwrap_or(authority)).await?;
     stream.set_nodelay(true)?;
     let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
-    Ok(match https {
-        true => Box::new(secure(stream, host).await?),
-        false => Box::new(stream),
+    Ok(if https {
+        Box::new(secure(stream, host).await?)
+    } else {
+        Box::new(stream)
     })
 }
 

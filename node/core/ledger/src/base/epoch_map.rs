@@ -60,10 +60,8 @@ impl<T> EpochMap<T> {
 
     /// The entries in a range of epochs, ascending.
     pub fn range(&self, range: impl RangeBounds<Epoch>) -> impl DoubleEndedIterator<Item = (&Epoch, &T)> {
-        let (from, until) = (
-            (range.start_bound(), Bound::Unbounded),
-            (Bound::Unbounded, range.end_bound()),
-        );
+        let from = (range.start_bound(), Bound::Unbounded);
+        let until = (Bound::Unbounded, range.end_bound());
         let start = self
             .0
             .partition_point(|(epoch, _)| !RangeBounds::<Epoch>::contains(&from, epoch));

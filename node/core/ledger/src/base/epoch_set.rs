@@ -32,7 +32,8 @@ impl EpochSet {
         }
         while let Some((&from, &to)) = self.0.range(..=end).next_back().filter(|(_, to)| **to >= start) {
             self.0.remove(&from);
-            (start, end) = (start.min(from), end.max(to));
+            start = start.min(from);
+            end = end.max(to);
         }
         self.0.insert(start, end);
     }
@@ -106,11 +107,12 @@ impl Canonical for EpochSet {
     fn decode(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         let ranges = BTreeMap::<u64, u64>::decode(from)?;
         let edges = ranges.iter().flat_map(|(start, end)| [*start, *end]);
-        match edges.chain([EPOCHS + 1]).is_sorted_by(|a, b| a < b) {
-            true => Ok(EpochSet(ranges)),
-            false => Err(DecodeError::Invalid {
+        if edges.chain([EPOCHS + 1]).is_sorted_by(|a, b| a < b) {
+            Ok(EpochSet(ranges))
+        } else {
+            Err(DecodeError::Invalid {
                 what: "ranges of epochs",
-            }),
+            })
         }
     }
 }

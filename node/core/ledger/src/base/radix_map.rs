@@ -77,7 +77,8 @@ impl<T: Default> Tree<T> {
     }
 
     fn get_mut(&mut self, handle: u32) -> Option<&mut T> {
-        let (page, place) = (self.page_mut(handle)?, places(handle).2);
+        let page = self.page_mut(handle)?;
+        let place = places(handle).2;
         (page.present >> place & 1 == 1).then(|| &mut page.values[place])
     }
 
@@ -95,7 +96,8 @@ impl<T: Default> Tree<T> {
     }
 
     fn remove(&mut self, handle: u32) -> Option<T> {
-        let (page, place) = (self.page_mut(handle)?, places(handle).2);
+        let page = self.page_mut(handle)?;
+        let place = places(handle).2;
         if page.present >> place & 1 == 0 {
             return None;
         }

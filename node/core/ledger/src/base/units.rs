@@ -210,8 +210,10 @@ pub fn round_div(numerator: i128, denominator: i128) -> Option<i128> {
     if denominator == 0 {
         return None;
     }
-    let (n, d) = (numerator.unsigned_abs(), denominator.unsigned_abs());
-    let (quotient, remainder) = (n / d, n % d);
+    let n = numerator.unsigned_abs();
+    let d = denominator.unsigned_abs();
+    let quotient = n / d;
+    let remainder = n % d;
     // This tests 2 × remainder ≥ d without risking an overflow.
     let rounded = i128::try_from(if remainder >= d - remainder {
         quotient + 1

@@ -24,7 +24,8 @@ impl Ledger {
     /// # Errors
     /// Names the first part that doesn't follow from the books and the blocks' headers.
     pub fn check_derived(&self) -> Result<(), SnapshotError> {
-        let (mut leaves, mut booked) = (self.archive.leaves.clone(), 0);
+        let mut leaves = self.archive.leaves.clone();
+        let mut booked = 0;
         for (epoch, book) in self.epochs.iter() {
             if book.sealed == 0 && book.clearings.is_empty() && self.bounds().contracts == 0 {
                 continue;
@@ -56,9 +57,10 @@ impl Ledger {
         ensure(counts.eq(leaves), "archived leaves of blocks")?;
         for (index, block) in self.chain.blocks.iter() {
             let block = &*block.peek();
-            let fits = match self.archive.leaves.get(index) == Some(&block.header.count) {
-                true => block.seals.is_empty(),
-                false => are_leaves_of(&block.seals, block),
+            let fits = if self.archive.leaves.get(index) == Some(&block.header.count) {
+                block.seals.is_empty()
+            } else {
+                are_leaves_of(&block.seals, block)
             };
             ensure(fits, "leaves of a block")?;
         }

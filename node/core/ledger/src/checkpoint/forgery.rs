@@ -45,7 +45,8 @@ pub fn contract(ledger: &mut Ledger) {
 /// Makes a node's key the operator of all assets.
 pub fn grant(ledger: &mut Ledger) {
     if let Some(key) = ledger.node_keys().values().next().copied() {
-        let (role, scope) = (Role::Operator, Scope::All {});
+        let role = Role::Operator;
+        let scope = Scope::All {};
         ledger.access.grants.insert(Grant { key, role, scope });
     }
 }

@@ -67,7 +67,8 @@ pub fn digest_one(write_preimage: impl FnOnce(&mut Encoder)) -> Digest {
 /// Like [`digest_one`] for each item, but hashes several at once on processors where that is faster.
 #[doc(hidden)]
 pub fn digest_each<T>(items: &[T], write_preimage: impl Fn(&T, &mut Encoder)) -> Vec<Digest> {
-    let (mut digests, mut out) = (Vec::with_capacity(items.len()), Encoder::with_capacity(ROOM));
+    let mut digests = Vec::with_capacity(items.len());
+    let mut out = Encoder::with_capacity(ROOM);
     if !sha256::prefers_batches() {
         for item in items {
             write_preimage(item, &mut out);

@@ -166,14 +166,16 @@ impl Forest {
     }
 
     fn grow(self) -> Vec<Frontier> {
-        let (mut trees, mut level) = (self.trees, self.leaves);
+        let mut trees = self.trees;
+        let mut level = self.leaves;
         let longest = trees.iter().map(|(_, new)| new.len).max().unwrap_or(0);
         let mut children = Vec::with_capacity(level.len() + trees.len());
         for height in 0..u64::BITS - longest.leading_zeros() {
             let mut nodes = level.into_iter();
             for (old, new) in &mut trees {
                 // A tree has `len >> height` complete nodes at this height. If that is odd, the last is a peak.
-                let (before, after) = (old.len >> height, new.len >> height);
+                let before = old.len >> height;
+                let after = new.len >> height;
                 if before % 2 == 1 {
                     children.extend(old.peaks.pop());
                 }
@@ -224,7 +226,8 @@ pub struct Path {
 pub fn path(leaves: &[Digest], index: usize) -> Option<Path> {
     leaves.get(index)?;
     let mut hashes = Vec::new();
-    let (mut low, mut high) = (0, leaves.len());
+    let mut low = 0;
+    let mut high = leaves.len();
     while high - low > 1 {
         // The left subtree is the largest perfect one that leaves something on the right.
         let split = low + (high - low).next_power_of_two() / 2;
@@ -250,7 +253,8 @@ impl Path {
         if self.leaf_index >= count {
             return None;
         }
-        let (mut index, mut last) = (self.leaf_index, count - 1);
+        let mut index = self.leaf_index;
+        let mut last = count - 1;
         let mut hash = leaf(data);
         for sibling in &self.hashes {
             if last == 0 {

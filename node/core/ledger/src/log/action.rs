@@ -266,7 +266,10 @@ pub const REPLACEMENT_VERSION: u8 = 8;
 
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
-        let (asset, kind, rule, metadata) = (item.asset, item.kind, item.rule, item.metadata);
+        let asset = item.asset;
+        let kind = item.kind;
+        let rule = item.rule;
+        let metadata = item.metadata;
         match item.valid_from {
             None => Action::UpsertAsset {
                 asset,

@@ -142,9 +142,10 @@ impl Lineage {
 
     /// The `state` of a block header of this generation, given the running digest.
     pub fn commit(&self, state: Digest) -> Digest {
-        match self.0.is_empty() {
-            true => state,
-            false => digest("generation-state", &[self.id().0, state.0].concat()),
+        if self.0.is_empty() {
+            state
+        } else {
+            digest("generation-state", &[self.id().0, state.0].concat())
         }
     }
 }

@@ -100,9 +100,10 @@ impl Genesis {
 
     /// Whether every node keeps the whole log. The genesis decides, since a snapshot from a node without the log would erase it.
     pub fn keeps_log(&self) -> bool {
-        match self.is_joint() {
-            true => self.salt[20..24] != *NO_LOG_TAG,
-            false => self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *KEEP_LOG_TAG,
+        if self.is_joint() {
+            self.salt[20..24] != *NO_LOG_TAG
+        } else {
+            self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *KEEP_LOG_TAG
         }
     }
 

@@ -634,13 +634,14 @@ impl Contracts {
 
 /// An id as it must be typed in a shell.
 fn shell_word(id: &AssetId) -> String {
-    match id
+    if id
         .as_str()
         .chars()
         .all(|c| c.is_alphanumeric() || "-_./:".contains(c))
     {
-        true => id.to_string(),
-        false => format!("'{}'", id.as_str().replace('\'', r"'\''")),
+        id.to_string()
+    } else {
+        format!("'{}'", id.as_str().replace('\'', r"'\''"))
     }
 }
 

@@ -225,7 +225,8 @@ pub struct ClosedBook {
 impl ClosedBook {
     /// Runs the auction. If it rejects the orders, which accepted ones can't cause, nothing is traded.
     pub fn clear(self, now: Timestamp) -> Cleared {
-        let (book, mut auction) = (self.orders(), Auction::default());
+        let book = self.orders();
+        let mut auction = Auction::default();
         let result = auction.clear(&book, self.terms.pricing(), self.epoch.get()).ok();
         let mut results =
             (0..book.len()).map(|index| result.map_or((0, 0), |all| (all.fills[index], all.payments[index])));

@@ -79,14 +79,17 @@ impl MarketTerms {
     /// Names the first term that is out of range.
     pub fn check(&self) -> Result<(), MarketRefusal> {
         let signed = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
-        let within = |term: &str, value: i64, min: i64, max: i64| match (min..=max).contains(&value) {
-            true => Ok(()),
-            false => Err(MarketRefusal::InvalidTerms {
-                term: term.to_owned(),
-                value,
-                min,
-                max,
-            }),
+        let within = |term: &str, value: i64, min: i64, max: i64| {
+            if (min..=max).contains(&value) {
+                Ok(())
+            } else {
+                Err(MarketRefusal::InvalidTerms {
+                    term: term.to_owned(),
+                    value,
+                    min,
+                    max,
+                })
+            }
         };
         within("k", self.k.into(), 0, MILLION)?;
         within("horizon", signed(self.horizon), 1, signed(MAX_HORIZON))?;
@@ -116,7 +119,8 @@ impl MarketTerms {
         if let Some((order, energy)) = (0..).zip(energies.clone()).find(|(_, energy)| *energy < 1) {
             return Err(MarketRefusal::InvalidEnergy { order, energy });
         }
-        let (min, max) = (self.min_price, self.max_price);
+        let min = self.min_price;
+        let max = self.max_price;
         let prices = list.orders.iter().map(|order| order.price);
         if let Some((order, price)) = (0..).zip(prices).find(|(_, price)| !(min..=max).contains(price)) {
             return Err(MarketRefusal::PriceLimit {
@@ -126,7 +130,8 @@ impl MarketTerms {
                 max,
             });
         }
-        let (energy, max) = (energies.fold(0, i64::saturating_add), self.max_energy);
+        let energy = energies.fold(0, i64::saturating_add);
+        let max = self.max_energy;
         if energy > max {
             return Err(MarketRefusal::EnergyLimit { energy, max });
         }
@@ -151,9 +156,10 @@ impl MarketTerms {
     pub fn imbalance(&self, fill: &Fill, backed: i64) -> Option<(i64, i64)> {
         let filled = fill.bought.checked_add(fill.sold)?;
         let energy = (0..=filled).contains(&backed).then(|| filled - backed)?;
-        let price = match fill.sold > 0 {
-            true => i128::from(self.imbalance_buy),
-            false => -i128::from(self.imbalance_sell),
+        let price = if fill.sold > 0 {
+            i128::from(self.imbalance_buy)
+        } else {
+            -i128::from(self.imbalance_sell)
         };
         let payment = round_div(i128::from(energy) * price, 1_000)?;
         Some((energy, payment.try_into().ok()?))

@@ -75,7 +75,8 @@ impl Allowance {
 
     /// Extends the allowance by a total that changes from `old` to `new` watt-hours. Negative values are feed-in.
     pub fn include(&mut self, epoch: Epoch, old: i64, new: i64) {
-        (self.first, self.last) = (self.first.min(epoch), self.last.max(epoch));
+        self.first = self.first.min(epoch);
+        self.last = self.last.max(epoch);
         self.count += 1;
         self.old.include(old);
         self.new.include(new);

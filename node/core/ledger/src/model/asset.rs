@@ -244,7 +244,8 @@ impl Assets {
     pub(crate) fn link(&mut self, handle: Handle, from: Option<Handle>, to: Option<Handle>) {
         let links = &mut self.links[handle as usize];
         let old = [links.from(), links.to()];
-        (links.from, links.to) = (from.unwrap_or(NOBODY), to.unwrap_or(NOBODY));
+        links.from = from.unwrap_or(NOBODY);
+        links.to = to.unwrap_or(NOBODY);
         for upstream in old.into_iter().flatten() {
             self.get_mut(upstream).downstream.remove(&handle);
         }
@@ -271,7 +272,8 @@ impl Assets {
             all.flatten().collect()
         };
         let before = named(dated);
-        (links.from, links.to) = (from.unwrap_or(NOBODY), to.unwrap_or(NOBODY));
+        links.from = from.unwrap_or(NOBODY);
+        links.to = to.unwrap_or(NOBODY);
         dated.set(valid_from, *links);
         let after = named(dated);
         // Store a history only for rules that change, so that the lookup for each settlement stays fast.

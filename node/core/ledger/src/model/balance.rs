@@ -49,7 +49,8 @@ impl Balance {
     /// Adds a statement from the perspective of `asset`. Ignores a statement that doesn't involve it.
     pub fn add(&mut self, asset: &AssetId, statement: &Statement) {
         let own = statement.meter() == Some(asset);
-        let (energy, co2) = (statement.energy.wide(), statement.co2eq.wide());
+        let energy = statement.energy.wide();
+        let co2 = statement.co2eq.wide();
         if statement.from == *asset {
             self.add_side(MeterSide::From, own, energy, co2);
         }

@@ -79,13 +79,14 @@ impl<T: Canonical + PartialEq> Canonical for ByEpoch<T> {
         let mut values = Vec::<(Epoch, T)>::decode(from)?;
         values.dedup_by(|(_, next), (_, last)| next == last);
         let begins = values.first().is_some_and(|(from, _)| *from == Epoch::default());
-        match begins && values.is_sorted_by(|(a, _), (b, _)| a < b) {
-            true => Ok(ByEpoch {
+        if begins && values.is_sorted_by(|(a, _), (b, _)| a < b) {
+            Ok(ByEpoch {
                 values: values.into(),
-            }),
-            false => Err(DecodeError::Invalid {
+            })
+        } else {
+            Err(DecodeError::Invalid {
                 what: "terms by epoch",
-            }),
+            })
         }
     }
 }

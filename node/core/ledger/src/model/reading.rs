@@ -130,7 +130,8 @@ impl Reading {
         rule_in: impl Fn(Epoch) -> [bool; 2],
     ) -> Vec<Settlement> {
         let flowed = self.flowed(time, reading);
-        let (mut drawn, mut co2) = (0, 0);
+        let mut drawn = 0;
+        let mut co2 = 0;
         let parts = spread(flowed, self.time.get(), time.get(), epoch_ms);
         let settled = parts.into_iter().map(|((epoch, tariff), energy)| {
             let rule = rule_in(epoch);
@@ -187,7 +188,9 @@ pub fn interpolate(
 /// Distributes the day and night energy of a time span over its epochs, by tariff.
 fn spread(flowed: [i128; 2], from: u64, to: u64, epoch_ms: u64) -> BTreeMap<(Epoch, usize), i128> {
     let lasts = tariff::lasts(from, to).map(i128::from);
-    let (mut parts, mut passed, mut given) = (BTreeMap::new(), [0; 2], [0; 2]);
+    let mut parts = BTreeMap::new();
+    let mut passed = [0; 2];
+    let mut given = [0; 2];
     let mut time = from;
     while time < to {
         let (tariff, ends) = tariff::at(time);

@@ -28,9 +28,10 @@ impl Role {
 
     /// A description of who can grant the role, for messages.
     pub fn grantors(self) -> &'static str {
-        match self.is_granted_by_operator() {
-            true => "its operator or the admins",
-            false => "the admins",
+        if self.is_granted_by_operator() {
+            "its operator or the admins"
+        } else {
+            "the admins"
         }
     }
 }

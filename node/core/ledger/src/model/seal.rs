@@ -299,7 +299,8 @@ pub fn close(opening: Opening<'_>, partners: &mut dyn Partners) -> Result<Closed
     draft.total.merge(&opening.open);
 
     let residual = opening.open.residual();
-    let (upstream_from, upstream_to) = (&opening.upstream_from, &opening.upstream_to);
+    let upstream_from = &opening.upstream_from;
+    let upstream_to = &opening.upstream_to;
     let closing = if residual.energy < 0 {
         Some(draft.book(upstream_from, &opening.asset, negated(residual), Kind::Residual)?)
     } else if residual.energy > 0 || residual.co2 != 0 {
@@ -361,10 +362,12 @@ pub fn close(opening: Opening<'_>, partners: &mut dyn Partners) -> Result<Closed
         });
     }
 
-    let (sealed, mut frontier) = (draft.total, draft.frontier);
+    let sealed = draft.total;
+    let mut frontier = draft.frontier;
     // Free spare capacity, because every sealed asset keeps its Merkle frontier in memory.
     frontier.shrink();
-    let (all_in, all_out) = (sealed.total_in(), sealed.total_out());
+    let all_in = sealed.total_in();
+    let all_out = sealed.total_out();
     let contracts = turns
         .iter()
         .map(|turn| Served {

@@ -287,9 +287,10 @@ impl StatementFields<'_> {
         self.epoch.encode(out);
         out.int(self.energy);
         out.int(self.co2eq);
-        match self.back {
-            false => self.kind.encode(out),
-            true => out.text(&format!("{BACK}{}", self.kind)),
+        if self.back {
+            out.text(&format!("{BACK}{}", self.kind));
+        } else {
+            self.kind.encode(out);
         }
         out.text(self.label);
         out.optional(self.meter);
@@ -379,9 +380,11 @@ impl Canonical for Statement {
     fn decode(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         const INVALID: DecodeError = DecodeError::Invalid { what: "statement" };
         let id = StatementId::decode(from)?;
-        let (source, target) = (AssetId::decode(from)?, AssetId::decode(from)?);
+        let source = AssetId::decode(from)?;
+        let target = AssetId::decode(from)?;
         let epoch = Epoch::decode(from)?;
-        let (energy, co2eq) = (Wh::decode(from)?, GramsCo2::decode(from)?);
+        let energy = Wh::decode(from)?;
+        let co2eq = GramsCo2::decode(from)?;
         let word = from.text()?;
         let (back, word) = word.strip_prefix(BACK).map_or((false, word), |kind| (true, kind));
         let kind = KindName::parse(word).ok_or(INVALID)?;

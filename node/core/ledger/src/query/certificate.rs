@@ -395,12 +395,13 @@ impl Ledger {
         };
         // Until a later block is certified, the block's own signatures are shown.
         let mut later = self.chain.blocks.range(index..);
-        let signed = match block.certified {
-            true => later
+        let signed = if block.certified {
+            later
                 .by_ref()
                 .map(|(_, block)| block)
-                .find(|block| own_quorum(block))?,
-            false => block,
+                .find(|block| own_quorum(block))?
+        } else {
+            block
         };
         let between = index + 1..=signed.header.index;
         let chain = if between.is_empty() {

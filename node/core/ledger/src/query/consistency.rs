@@ -74,7 +74,8 @@ pub struct History {
 impl History {
     /// Adds a proof that has been verified, with the generation of its seal's block.
     pub fn add(&mut self, proof: &Proof, verdict: &Verdict, lineage: &Lineage) {
-        let (this, cluster) = (self.proofs.len(), proof.header.cluster);
+        let this = self.proofs.len();
+        let cluster = proof.header.cluster;
         let generation = (cluster, lineage.id());
         self.proofs.push(Added {
             generation,

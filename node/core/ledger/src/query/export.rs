@@ -192,14 +192,15 @@ impl Export {
     fn contract(&self, record: &contract::Record) -> impl Iterator<Item = Event> + use<> {
         let set = self.only.is_none().then(|| {
             let first = self.contracts.at(*self.firsts.at(record.age as usize) as usize);
-            match std::ptr::eq(first, record) {
-                true => Event::ContractSet {
+            if std::ptr::eq(first, record) {
+                Event::ContractSet {
                     contract: record.contract.clone(),
-                },
-                false => Event::ContractReplaced {
+                }
+            } else {
+                Event::ContractReplaced {
                     ppa: first.contract.terms.id.clone(),
                     terms: record.contract.terms.clone(),
-                },
+                }
             }
         });
         let history = record.history.as_ref().filter(|_| self.only.is_none());

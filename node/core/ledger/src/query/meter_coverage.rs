@@ -43,7 +43,8 @@ impl Ledger {
         entry: u64,
         names_partners: bool,
     ) -> Vec<AssetId> {
-        let (mut with_value, mut read_later) = (RadixMap::<()>::default(), RadixMap::<()>::default());
+        let mut with_value = RadixMap::<()>::default();
+        let mut read_later = RadixMap::<()>::default();
         for row in rows {
             let meter = match row.meter() {
                 Some(MeterSide::From) => row.from,

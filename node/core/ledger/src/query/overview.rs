@@ -184,9 +184,10 @@ impl Ledger {
         let mut nets = RadixMap::<i128>::default();
         for number in journal.entries() {
             let stored = book.statements.get(*number);
-            match stored.to == handle {
-                true => *nets.entry(stored.from) += i128::from(stored.energy),
-                false => *nets.entry(stored.to) -= i128::from(stored.energy),
+            if stored.to == handle {
+                *nets.entry(stored.from) += i128::from(stored.energy);
+            } else {
+                *nets.entry(stored.to) -= i128::from(stored.energy);
             }
         }
         self.exchanged_with(epoch, handle, nets.iter().map(|(other, net)| (other, *net)))
@@ -224,7 +225,8 @@ impl Ledger {
         let mut pairs: Vec<((Handle, Handle), i128)> = Vec::new();
         let mut moved = RadixMap::<i128>::default();
         for stored in book.statements.iter() {
-            let (from, to) = (heads.of(stored.from), heads.of(stored.to));
+            let from = heads.of(stored.from);
+            let to = heads.of(stored.to);
             // A reversal needs no special case, because its sides are already swapped.
             let energy = i128::from(stored.energy);
             match from.cmp(&to) {
@@ -272,12 +274,15 @@ impl Ledger {
             .collect();
         flows.sort_by_key(|(_, _, energy)| Reverse(*energy));
         parties.truncate(limit);
-        let party = |(.., handle): (bool, Reverse<i128>, Handle)| match handle == outside {
-            true => Party::Outside,
-            false => Party::Asset {
-                asset: self.assets.id(handle).clone(),
-                is_group: handle != group && !self.assets.get(handle).downstream.is_empty(),
-            },
+        let party = |(.., handle): (bool, Reverse<i128>, Handle)| {
+            if handle == outside {
+                Party::Outside
+            } else {
+                Party::Asset {
+                    asset: self.assets.id(handle).clone(),
+                    is_group: handle != group && !self.assets.get(handle).downstream.is_empty(),
+                }
+            }
         };
         let mut parties: Vec<Party> = parties.into_iter().map(party).collect();
         if others > 0 {

@@ -213,7 +213,8 @@ impl Ledger {
     ) -> impl Iterator<Item = Statement> {
         let book = self.book(epoch);
         let id = |position| StatementId { index, position };
-        let (from, to) = (id(first), id(first.saturating_add(count)));
+        let from = id(first);
+        let to = id(first.saturating_add(count));
         book.into_iter().flat_map(move |book| {
             let stored = book.statements.from(book.statements.before(from));
             stored
@@ -288,10 +289,8 @@ impl Ledger {
     pub fn balance(&self, asset: &AssetId, epoch: Epoch) -> Option<BalanceView> {
         let handle = self.assets.handle(asset.as_str())?;
         let (book, journal) = self.journal_of(handle, epoch)?;
-        let (sealed, open) = (
-            book.sealed_balance(handle, journal),
-            book.open_balance(handle, journal),
-        );
+        let sealed = book.sealed_balance(handle, journal);
+        let open = book.open_balance(handle, journal);
         let mut all = sealed;
         all.merge(&open);
         Some(BalanceView {
@@ -335,15 +334,18 @@ impl Ledger {
             return figures;
         };
         let [upstream_from, upstream_to] = upstreams.map(|upstream| self.assets.handle(upstream.as_str()));
-        let (mut before_in, mut before_out) = (0, 0);
+        let mut before_in = 0;
+        let mut before_out = 0;
         for (place, number) in journal.entries().iter().take(watermark).enumerate() {
             let stored = book.statements.get(*number);
             // A reversal is subtracted from the flow in the original direction.
-            let (from, to, sign) = match stored.back {
-                false => (stored.from, stored.to, 1),
-                true => (stored.to, stored.from, -1),
+            let (from, to, sign) = if stored.back {
+                (stored.to, stored.from, -1)
+            } else {
+                (stored.from, stored.to, 1)
             };
-            let (energy, co2) = (sign * i128::from(stored.energy), sign * i128::from(stored.co2));
+            let energy = sign * i128::from(stored.energy);
+            let co2 = sign * i128::from(stored.co2);
             if place >= closed && matches!(stored.tag, Tag::Residual | Tag::Closing { .. }) {
                 figures.closing_co2 += if to == handle { co2 } else { -co2 };
             }
@@ -363,7 +365,8 @@ impl Ledger {
                 }
             }
             if place + 1 == closed {
-                (before_in, before_out) = (figures.energy_in, figures.energy_out);
+                before_in = figures.energy_in;
+                before_out = figures.energy_out;
             }
         }
         figures.balance_sum = if before_out > before_in {

@@ -69,10 +69,7 @@ impl Access {
 
     /// The number of admin signatures that an admin action requires.
     pub fn threshold(&self) -> usize {
-        match self.joint {
-            true => self.admins.len() / 2 + 1,
-            false => 1,
-        }
+        if self.joint { self.admins.len() / 2 + 1 } else { 1 }
     }
 
     /// The gateway keys in force.
@@ -117,7 +114,8 @@ impl Access {
 
     /// The scopes on which a key has a role: the whole ledger first, then prefixes, then single assets.
     pub fn scopes(&self, key: &PublicKey, role: Role) -> impl Iterator<Item = &Scope> {
-        let (key, scope) = (*key, Scope::All {});
+        let key = *key;
+        let scope = Scope::All {};
         let from = self.grants.range(Grant { key, role, scope }..);
         from.take_while(move |grant| (grant.key, grant.role) == (key, role))
             .map(|grant| &grant.scope)

@@ -170,9 +170,10 @@ fn metered(stored: &Stored) -> Option<(Handle, Flow, Flow)> {
         co2: sign * stored.co2,
     };
     // A reversal belongs to the flow in the opposite direction.
-    Some(match out == stored.back {
-        true => (asset, Flow::default(), flow),
-        false => (asset, flow, Flow::default()),
+    Some(if out == stored.back {
+        (asset, Flow::default(), flow)
+    } else {
+        (asset, flow, Flow::default())
     })
 }
 

@@ -112,7 +112,8 @@ impl Row {
 
     /// Converts the row to a stored statement, if it is valid for the ledger's bounds and the epoch's number of labels.
     pub(crate) fn stored(&self, bounds: Bounds, labels: usize) -> Option<Stored> {
-        let (kind, back) = (self.kind & !BACK, self.kind & BACK != 0);
+        let kind = self.kind & !BACK;
+        let back = self.kind & BACK != 0;
         let subjects = match kind {
             0 | 1 => u32::try_from(labels).ok()?,
             2 | 5..=8 | 11 | 12 => 1,

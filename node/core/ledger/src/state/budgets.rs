@@ -89,7 +89,8 @@ impl Budgets {
 
     /// Passes a key's limits, and what it holds except outcomes, on to its successor.
     pub(crate) fn replace_key(&mut self, old: &PublicKey, new: Option<&PublicKey>) {
-        let (limits, account) = (self.limits.remove(&Some(*old)), self.accounts.remove(old));
+        let limits = self.limits.remove(&Some(*old));
+        let account = self.accounts.remove(old);
         let shares = Vec::from_iter(self.shares.extract_if(.., |(_, key), _| key == old));
         let Some(&new) = new else { return };
         self.limits.extend(limits.map(|limits| (Some(new), limits)));

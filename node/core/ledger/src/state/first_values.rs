@@ -23,7 +23,8 @@ impl FirstValues {
     #[inline]
     pub(crate) fn record(&mut self, meter: Handle, epoch: Epoch) {
         if !self.has_reported_by(meter, epoch) {
-            let (epochs, index) = (&mut *self.0, meter as usize);
+            let epochs = &mut *self.0;
+            let index = meter as usize;
             epochs.resize(epochs.len().max(index + 1), EPOCHS);
             epochs[index] = epoch.get();
         }

@@ -277,9 +277,12 @@ impl Book {
         let mut hash = |number| leaves.of(number, || symbols.digest(epoch, &statements.get(number)));
         // Hash the new statement lazily, at most once for both sides.
         let mut made = None;
-        let mut leaf = |number| match number == new {
-            true => *made.get_or_insert_with(|| hash(number)),
-            false => hash(number),
+        let mut leaf = |number| {
+            if number == new {
+                *made.get_or_insert_with(|| hash(number))
+            } else {
+                hash(number)
+            }
         };
         let is_batched = statements.len() <= self.open.len() * HASHED_PER_ASSET;
         let shortest = if is_batched { VERY_LONG } else { LONG };

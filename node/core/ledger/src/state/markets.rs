@@ -81,7 +81,8 @@ impl Market {
 
     /// Keeps what must be known of a clearing without reading the archive.
     pub(crate) fn record(&mut self, cleared: &Cleared, block: u64) {
-        let (clearing, epoch) = (&cleared.clearing, cleared.clearing.epoch);
+        let clearing = &cleared.clearing;
+        let epoch = cleared.clearing.epoch;
         for fill in cleared.trades() {
             let span = self.traded.entry(fill.asset.clone()).or_insert((epoch, epoch));
             *span = (span.0.min(epoch), span.1.max(epoch));
@@ -137,12 +138,13 @@ impl Markets {
     }
 
     pub(crate) fn check_member(&self, market: &AssetId, asset: &AssetId) -> Result<(), MarketRefusal> {
-        match self.known(market)?.is_member(asset) {
-            true => Ok(()),
-            false => Err(MarketRefusal::NotAdmitted {
+        if self.known(market)?.is_member(asset) {
+            Ok(())
+        } else {
+            Err(MarketRefusal::NotAdmitted {
                 market: market.clone(),
                 asset: asset.clone(),
-            }),
+            })
         }
     }
 

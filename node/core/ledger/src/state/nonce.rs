@@ -80,15 +80,17 @@ impl NonceTable {
 
     /// The table for a snapshot: a map from envelopes to `not_after`, the action's digest and the outcome.
     pub(crate) fn capture(&self) -> CapturedNonces {
-        let (mut out, mut deferred) = (Encoder::new(), Vec::new());
+        let mut out = Encoder::new();
+        let mut deferred = Vec::new();
         out.count(self.entries.len());
         for (id, known) in &self.entries {
             id.encode(&mut out);
             known.not_after.encode(&mut out);
             known.action.encode(&mut out);
-            match known.outcome.lists_seals() {
-                true => deferred.push((out.as_bytes().len(), known.outcome.clone())),
-                false => known.outcome.get().encode(&mut out),
+            if known.outcome.lists_seals() {
+                deferred.push((out.as_bytes().len(), known.outcome.clone()))
+            } else {
+                known.outcome.get().encode(&mut out)
             }
         }
         let bytes = out.into_bytes();
@@ -131,7 +133,8 @@ pub(crate) struct CapturedNonces {
 impl CapturedNonces {
     /// Writes all bytes, in pieces.
     pub(crate) fn encode(&self, mut write: impl FnMut(&[u8])) {
-        let (mut out, mut written) = (Encoder::new(), 0);
+        let mut out = Encoder::new();
+        let mut written = 0;
         for (offset, outcome) in &self.deferred {
             write(&self.bytes[written..*offset]);
             written = *offset;

@@ -91,9 +91,10 @@ impl Rules {
     /// The meter's side, the sender and the receiver for energy that the meter fed in (`fed`) or drew.
     pub(crate) fn flow(self, links: Links, meter: Handle, fed: bool) -> (MeterSide, Handle, Handle) {
         let [from, to] = self.upstreams(links);
-        match fed {
-            true => (MeterSide::From, meter, to),
-            false => (MeterSide::To, from, meter),
+        if fed {
+            (MeterSide::From, meter, to)
+        } else {
+            (MeterSide::To, from, meter)
         }
     }
 }
@@ -203,13 +204,15 @@ impl Canonical for InForce {
         Ok(InForce {
             rules,
             known: Canonical::decode(from)?,
-            before_rules_3: match rules >= Rules::Three {
-                true => Arc::new(Canonical::decode(from)?),
-                false => Arc::default(),
+            before_rules_3: if rules >= Rules::Three {
+                Arc::new(Canonical::decode(from)?)
+            } else {
+                Arc::default()
             },
-            before_rules_5: match rules >= Rules::Five {
-                true => Arc::new(Canonical::decode(from)?),
-                false => Arc::default(),
+            before_rules_5: if rules >= Rules::Five {
+                Arc::new(Canonical::decode(from)?)
+            } else {
+                Arc::default()
             },
         })
     }

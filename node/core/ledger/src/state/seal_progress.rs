@@ -44,7 +44,8 @@ pub(crate) struct Changes {
 impl SealProgress {
     /// Records that the ledger was restored from the snapshot at `index`.
     pub(crate) fn restored_at(&mut self, index: u64) {
-        (self.restored, self.terms_index) = ((0..EPOCHS).into(), index);
+        self.restored = (0..EPOCHS).into();
+        self.terms_index = index;
     }
 
     /// Moves `complete` and `unaffected` to `checked`. Snapshots of earlier rules lack the first, so nodes agree on it only from the

@@ -288,12 +288,15 @@ pub(crate) fn book_digest(book: &Book) -> Digest {
 pub(crate) fn book_digests(books: &[&Book]) -> Vec<Digest> {
     // Books that are hashed together are first encoded completely, so each may only have about a megabyte.
     let is_small = |book: &&Book| book.statements.len() + 10 * (book.sealed + book.cleared_weight) <= 25_000;
-    let hash = |books: &[&Book]| match sha256::prefers_batches() && books.iter().all(is_small) {
-        true => digest_each(books, |book, out| {
-            write_domain(BOOK_DOMAIN, 1, out);
-            ChunkedEncoder::stream(&mut |bytes| out.raw(bytes), |out| encode_hashed_book(book, out));
-        }),
-        false => books.iter().copied().map(book_digest).collect(),
+    let hash = |books: &[&Book]| {
+        if sha256::prefers_batches() && books.iter().all(is_small) {
+            digest_each(books, |book, out| {
+                write_domain(BOOK_DOMAIN, 1, out);
+                ChunkedEncoder::stream(&mut |bytes| out.raw(bytes), |out| encode_hashed_book(book, out));
+            })
+        } else {
+            books.iter().copied().map(book_digest).collect()
+        }
     };
     books.chunks(LANES).flat_map(hash).collect()
 }
@@ -375,9 +378,10 @@ pub(crate) fn restore_seals(
     if !dense || !newest || watermark > journal.entries().len() || journal.is_sealed() {
         return Err(inconsistent("seals"));
     }
-    match book.restore_prefix(asset, watermark, frontier, seals) {
-        true => Ok(()),
-        false => Err(inconsistent("seals")),
+    if book.restore_prefix(asset, watermark, frontier, seals) {
+        Ok(())
+    } else {
+        Err(inconsistent("seals"))
     }
 }
 

@@ -237,7 +237,8 @@ impl Statements {
 
     /// The number of statements that precede this id.
     pub(crate) fn before(&self, id: StatementId) -> usize {
-        let (mut low, mut high) = (0, self.packed.len());
+        let mut low = 0;
+        let mut high = self.packed.len();
         while low < high {
             let middle = usize::midpoint(low, high);
             match self.from(middle).next() {
@@ -256,9 +257,10 @@ impl Statements {
     /// Adds a statement to a balance from the perspective of `asset`.
     pub(crate) fn add_to(&self, balance: &mut Balance, number: u32, asset: Handle) {
         let packed = self.packed.at(number as usize);
-        let (side, own) = match packed.from == asset {
-            true => (MeterSide::From, 0),
-            false => (MeterSide::To, 1),
+        let (side, own) = if packed.from == asset {
+            (MeterSide::From, 0)
+        } else {
+            (MeterSide::To, 1)
         };
         let owned = kind(packed.tag) == own;
         balance.add_side(side, owned, i128::from(packed.energy), i128::from(packed.co2));

@@ -34,9 +34,10 @@ impl Labels {
 
     /// The number of a label, if it is in the table.
     pub(crate) fn known(&self, label: &Label) -> Option<u32> {
-        match self.labels.first() == Some(label) {
-            true => Some(0),
-            false => self.by_label.get(label).copied(),
+        if self.labels.first() == Some(label) {
+            Some(0)
+        } else {
+            self.by_label.get(label).copied()
         }
     }
 

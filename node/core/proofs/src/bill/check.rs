@@ -109,7 +109,8 @@ fn headers<'a>(
     cluster: ClusterId,
     trust: &Trust,
 ) -> Result<(Headers<'a>, Option<u64>), Invalid> {
-    let (mut headers, mut unlinked) = (Headers::new(), None);
+    let mut headers = Headers::new();
+    let mut unlinked = None;
     for chain in &proof.chains {
         let mut previous = None;
         for header in &chain.headers {
@@ -217,7 +218,8 @@ fn epoch(
     statements
         .iter()
         .for_each(|statement| journal.push(statement.0.digest()));
-    let (given, sealed) = (journal.len(), seal.watermark);
+    let given = journal.len();
+    let sealed = seal.watermark;
     require!(
         given == sealed,
         "there are {given} statements, but the seal covers {sealed}"

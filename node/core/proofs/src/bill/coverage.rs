@@ -109,8 +109,10 @@ fn spans(remarks: impl Iterator<Item = (u64, Remark)>, clock: &Clock) -> Vec<Spa
     let remarks: Vec<(u64, Remark)> = remarks.collect();
     let runs = remarks.chunk_by(|a, b| (a.0 + 1, a.1) == *b);
     let span = |run: &[(u64, Remark)]| {
-        let (&(first, remark), &(last, _)) = (run.first()?, run.last()?);
-        let (from, to) = (clock.show(first), clock.show(last + 1));
+        let &(first, remark) = run.first()?;
+        let &(last, _) = run.last()?;
+        let from = clock.show(first);
+        let to = clock.show(last + 1);
         Some(Span {
             remark,
             first,

@@ -30,10 +30,8 @@ impl Days {
         let day_of = |entry: &EpochProof| clock.day(entry.epoch.get());
         for entries in proof.epochs.chunk_by(|one, next| day_of(one) == day_of(next)) {
             let Some(day) = day_of(&entries[0]) else { continue };
-            let (figures, traded) = (
-                Figures::of_epochs(proof, entries)?,
-                days.traded.entry(day).or_default(),
-            );
+            let figures = Figures::of_epochs(proof, entries)?;
+            let traded = days.traded.entry(day).or_default();
             for (line, [energy, _]) in figures.markets {
                 traded[usize::from(!line.buys)] += energy;
             }

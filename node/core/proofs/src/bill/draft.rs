@@ -265,10 +265,12 @@ impl Draft {
         if record.index > self.query.block {
             return None;
         }
-        let (clearing, positions) = (record.cleared.clearing.clone(), &record.cleared.positions);
-        let fills = match clearing.market == self.query.asset {
-            true => Fills::All(positions.iter().map(|position| position.fill.clone()).collect()),
-            false => Fills::Own(record.cleared.fill_proof(&self.query.asset)?),
+        let clearing = record.cleared.clearing.clone();
+        let positions = &record.cleared.positions;
+        let fills = if clearing.market == self.query.asset {
+            Fills::All(positions.iter().map(|position| position.fill.clone()).collect())
+        } else {
+            Fills::Own(record.cleared.fill_proof(&self.query.asset)?)
         };
         Some(Box::new(Cleared {
             clearing,

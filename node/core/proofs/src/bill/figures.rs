@@ -140,9 +140,10 @@ pub(super) fn cents(amount: i128) -> i128 {
 
 /// The sender, receiver and energy. A reversal is a negative delivery in the original direction.
 fn delivery(statement: &Statement) -> (&AssetId, &AssetId, i128) {
-    match statement.back {
-        false => (&statement.from, &statement.to, statement.energy.wide()),
-        true => (&statement.to, &statement.from, -statement.energy.wide()),
+    if statement.back {
+        (&statement.to, &statement.from, -statement.energy.wide())
+    } else {
+        (&statement.from, &statement.to, statement.energy.wide())
     }
 }
 

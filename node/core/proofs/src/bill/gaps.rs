@@ -32,7 +32,8 @@ impl Proof {
         let clock = self.period.clock(self.genesis.epoch_ms).ok()?;
         let mut gaps = metered.iter().filter_map(|(meter, with_value)| {
             let first = clock.show(epochs.difference(with_value).next()?.get());
-            let (lacking, all) = (epochs.len() - with_value.len(), epochs.len());
+            let lacking = epochs.len() - with_value.len();
+            let all = epochs.len();
             Some(format!(
                 "meter {meter} has no value in {lacking} of {all} sealed epochs, first at {first}"
             ))

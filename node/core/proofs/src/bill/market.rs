@@ -41,7 +41,8 @@ pub(super) fn add(
         }
     }
     if let Some(cleared) = &entry.cleared {
-        let (market, terms) = (&cleared.clearing.market, &cleared.clearing.terms);
+        let market = &cleared.clearing.market;
+        let terms = &cleared.clearing.terms;
         let is_member = asset != market;
         for fill in cleared
             .fills
@@ -49,7 +50,8 @@ pub(super) fn add(
             .iter()
             .filter(|fill| fill.bought != fill.sold)
         {
-            let (member, bought) = (&fill.asset, fill.bought > 0);
+            let member = &fill.asset;
+            let bought = fill.bought > 0;
             let received = received.remove(member).unwrap_or(0);
             let backed = i64::try_from(if bought { received } else { -received }).ok();
             let imbalance = backed.and_then(|backed| terms.imbalance(fill, backed));

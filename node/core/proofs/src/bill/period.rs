@@ -209,9 +209,10 @@ impl Clock {
     /// When an epoch of the period, or the one after it, begins. The offset tells repeated hours apart.
     #[doc(hidden)]
     pub fn show(&self, epoch: u64) -> String {
-        let format = match self.epoch_ms.is_multiple_of(60_000) {
-            true => "%Y-%m-%d %H:%M%:z",
-            false => "%Y-%m-%d %H:%M:%S%.f%:z",
+        let format = if self.epoch_ms.is_multiple_of(60_000) {
+            "%Y-%m-%d %H:%M%:z"
+        } else {
+            "%Y-%m-%d %H:%M:%S%.f%:z"
         };
         let start = self.start(epoch);
         start

@@ -169,7 +169,8 @@ impl Bill {
         let others = since
             .into_iter()
             .flat_map(|since| [Some(&since.earlier), since.current.as_ref()]);
-        let (mut links, mut has_fills) = (proof.links(), proof.has_fills());
+        let mut links = proof.links();
+        let mut has_fills = proof.has_fills();
         // Merge the proofs' endorsements, since a later one may link the earlier bill's signers to the genesis.
         for other in others.flatten() {
             let fits = (&other.genesis, &other.asset) == (&proof.genesis, &proof.asset);
@@ -184,7 +185,8 @@ impl Bill {
             links.recoveries.extend(more.recoveries);
         }
         let trust = Trust::of(&proof.genesis, &links).map_err(|error| Invalid(error.to_string()))?;
-        let (checked, figures) = (check(proof, &trust)?, Figures::of(proof)?);
+        let checked = check(proof, &trust)?;
+        let figures = Figures::of(proof)?;
         let periods = std::iter::once(proof).chain(proof.corrected());
         let missing_meters: BTreeSet<_> = periods.flat_map(Proof::missing_meters).collect();
         let mut bill = Bill {
@@ -233,7 +235,8 @@ impl Bill {
     /// # Errors
     /// The first part of the proof that fails.
     pub fn verify(proof: &Proof, genesis: &Genesis) -> Result<Bill, Invalid> {
-        let (own, named) = (genesis.cluster(), proof.genesis.cluster());
+        let own = genesis.cluster();
+        let named = proof.genesis.cluster();
         require!(
             own == named,
             "it belongs to cluster {named}, but the genesis belongs to cluster {own}"
@@ -359,7 +362,8 @@ impl Bill {
 
     /// Adds the corrections, and returns their amount.
     fn correct(&mut self, proof: &Proof, since: &Since, trust: &Trust) -> Result<i128, Invalid> {
-        let (earlier, current) = (&since.earlier, since.current.as_ref().unwrap_or(proof));
+        let earlier = &since.earlier;
+        let current = since.current.as_ref().unwrap_or(proof);
         let range = |proof: &Proof| (proof.period.first, proof.period.last);
         let is_apart = earlier.period.last < proof.period.first || proof.period.last < earlier.period.first;
         require!(

@@ -32,7 +32,8 @@ fn read_upsert(params: &Params) -> Result<AssetUpsert, InputError> {
         let text = value.to_string();
         // Responses include the metadata, so refuse numbers such as 1e999, which clients can't parse.
         if serde_json::from_str::<Value>(&text).is_err() {
-            let (field, got) = (params.name(name), value.excerpt());
+            let field = params.name(name);
+            let got = value.excerpt();
             return Err(InputError::invalid(
                 field,
                 got,

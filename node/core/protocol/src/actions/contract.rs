@@ -21,7 +21,8 @@ const DELIVERIES: &[Delivery] = &[
 /// Parses a contract. `id_seed` is called if it needs a generated id.
 fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<NewContract, InputError> {
     let words = word(Status::ALL, Status::as_str);
-    let (valid_from, valid_until) = (params.valid_from()?, params.valid_until()?);
+    let valid_from = params.valid_from()?;
+    let valid_until = params.valid_until()?;
     if matches!((valid_from, valid_until), (Some(first), Some(last)) if first > last) {
         return Err(params.invalid("valid_until", "an epoch not before valid_from"));
     }

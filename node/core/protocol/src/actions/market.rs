@@ -72,9 +72,10 @@ fn market_and_assets(input: &Input) -> Result<(AssetId, Vec<AssetId>), InputErro
     const ASSETS: &str = r#"a list of at least one asset id, such as ["roof"]"#;
     let market = input.params.required("marketId", parse::asset)?;
     let assets = input.params.required("assets", list(ASSETS, parse::asset))?;
-    match assets.is_empty() {
-        true => Err(input.params.invalid("assets", ASSETS)),
-        false => Ok((market, assets)),
+    if assets.is_empty() {
+        Err(input.params.invalid("assets", ASSETS))
+    } else {
+        Ok((market, assets))
     }
 }
 

@@ -60,9 +60,12 @@ pub const ADD: Mode = Mode {
 /// Replaces the existing totals.
 pub const SET: Mode = Mode {
     read: with_flow,
-    listed: |totals, flows| match flows.iter().any(Option::is_some) {
-        true => Action::SetMarkedTotals { totals, flows },
-        false => Action::SetTotals { totals },
+    listed: |totals, flows| {
+        if flows.iter().any(Option::is_some) {
+            Action::SetMarkedTotals { totals, flows }
+        } else {
+            Action::SetTotals { totals }
+        }
     },
     packed: |batch| Action::SetRosterTotals { batch },
 };

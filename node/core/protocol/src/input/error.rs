@@ -50,13 +50,15 @@ pub enum InputError {
 impl InputError {
     /// The error for a missing parameter.
     pub fn missing(field: impl Into<String>, expected: impl Into<String>) -> InputError {
-        let (field, expected) = (field.into(), expected.into());
+        let field = field.into();
+        let expected = expected.into();
         InputError::Missing { field, expected }
     }
 
     /// The error for an invalid parameter.
     pub fn invalid(field: impl Into<String>, got: String, expected: impl Into<String>) -> InputError {
-        let (field, expected) = (field.into(), expected.into());
+        let field = field.into();
+        let expected = expected.into();
         InputError::Invalid { field, got, expected }
     }
 
@@ -109,11 +111,12 @@ fn parameter_hint(field: &str, known: &[&'static str]) -> String {
 }
 
 fn media_type_message(got: &str, expected: &str) -> String {
-    match got.starts_with(FORM) {
-        true => format!(
+    if got.starts_with(FORM) {
+        format!(
             "the body came as a form ({FORM}, curl's default); expected {expected} in the header Content-Type"
-        ),
-        false => format!("the body is {got}, expected {expected}"),
+        )
+    } else {
+        format!("the body is {got}, expected {expected}")
     }
 }
 

@@ -71,7 +71,8 @@ impl Input {
     ) -> Result<Input, InputError> {
         let nonce = idempotency_key.map(nonce::from_idempotency_key).transpose()?;
         let mut batch = Vec::new();
-        let (mut bytes, media) = (None, Media::of(content_type));
+        let mut bytes = None;
+        let media = Media::of(content_type);
         let settlements = match kind {
             Body::Batch => plain_batch::parse(&body, media, declared, limits),
             _ => None,

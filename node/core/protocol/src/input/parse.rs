@@ -60,7 +60,8 @@ impl ParseError {
 
     /// The same error, located in `part` of the parameter, which is `value`.
     pub fn within(self, part: String, value: &Json) -> ParseError {
-        let (got, invalid) = (value.excerpt(), Box::new(self));
+        let got = value.excerpt();
+        let invalid = Box::new(self);
         ParseError::Within { part, got, invalid }
     }
 

@@ -40,7 +40,8 @@ pub(super) fn parse(
     limits: Limits,
 ) -> Option<(Vec<Settlement>, Vec<Option<Flow>>)> {
     let declares = |name: &str| declared.iter().any(|param| param.name == name);
-    let (is_totals, is_settlements) = (declares("drawn"), declares("consumption"));
+    let is_totals = declares("drawn");
+    let is_settlements = declares("consumption");
     if !(is_totals || is_settlements) {
         return None;
     }

@@ -125,9 +125,10 @@ impl Visitor<'_> for SumVisitor {
     }
 
     fn visit_f64<E: Error>(self, sum: f64) -> Result<Sum, E> {
-        match (i64::MAX as f64..=i128::MAX as f64).contains(&sum.abs()) {
-            true => Ok(Sum(sum as i128)),
-            false => Err(E::invalid_value(Unexpected::Float(sum), &self)),
+        if (i64::MAX as f64..=i128::MAX as f64).contains(&sum.abs()) {
+            Ok(Sum(sum as i128))
+        } else {
+            Err(E::invalid_value(Unexpected::Float(sum), &self))
         }
     }
 }

@@ -10,10 +10,8 @@ pub(super) fn between(own: &impl Serialize, claimed: &impl Serialize) -> String 
         Ok(Value::Object(fields)) => fields,
         _ => serde_json::Map::new(),
     };
-    let (own, claimed) = (
-        fields(serde_json::to_value(own)),
-        fields(serde_json::to_value(claimed)),
-    );
+    let own = fields(serde_json::to_value(own));
+    let claimed = fields(serde_json::to_value(claimed));
     let differ = own
         .iter()
         .filter(|(name, value)| claimed.get(*name) != Some(value));

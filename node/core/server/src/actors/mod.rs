@@ -79,7 +79,8 @@ pub(crate) fn start_recomputing(
             Arc::clone(&backlog.results),
         ),
     );
-    let (team, waiting) = (hasher::Team::new(actors), Arc::clone(&backlog));
+    let team = hasher::Team::new(actors);
+    let waiting = Arc::clone(&backlog);
     let router = move || router::Router::new(cluster, ledger, attestor, backlog, team).run(feed);
     if !supervisor.spawn_at(team.placement, "router", router) {
         waiting.end();

@@ -150,10 +150,10 @@ fn check_scope(ledger: &Ledger, reader: Reader, scope: ReadScope, params: &Param
         ReadScope::Contract => {
             let id = params.required("contractId", parse::contract)?;
             let is_party = |terms| reader.reads_contract(ledger, terms);
-            match reader.reads_all(ledger) || ledger.contract(&id).is_some_and(|found| is_party(&found.terms))
-            {
-                true => Ok(()),
-                false => Err(Denial::NoParty(id).into()),
+            if reader.reads_all(ledger) || ledger.contract(&id).is_some_and(|found| is_party(&found.terms)) {
+                Ok(())
+            } else {
+                Err(Denial::NoParty(id).into())
             }
         }
         ReadScope::All if reader.reads_all(ledger) => Ok(()),
@@ -200,9 +200,10 @@ pub(crate) async fn check_epoch(request: &ApiRequest, route: &Route) -> Result<(
     else {
         return Ok(());
     };
-    match is_withheld(request, &asset, epoch).await? {
-        true => Err(Denial::Moved(epoch.get()).into()),
-        false => Ok(()),
+    if is_withheld(request, &asset, epoch).await? {
+        Err(Denial::Moved(epoch.get()).into())
+    } else {
+        Ok(())
     }
 }
 

@@ -154,9 +154,10 @@ async fn serve_path(State(state): State<AppState>, request: Request, next: Next)
     let name = listed.or(CLOSED.into_iter().find(|closed| *closed == path));
     let id = state.request_ids.of(request.headers());
     let handler = async {
-        match listed.is_some() || !state.backend.is_private() {
-            true => next.run(request).await,
-            false => state.error_response(&Denial::Closed.into()),
+        if listed.is_some() || !state.backend.is_private() {
+            next.run(request).await
+        } else {
+            state.error_response(&Denial::Closed.into())
         }
     };
     request_log::run(id, name.unwrap_or(UNKNOWN), pin!(handler)).await
@@ -204,7 +205,8 @@ fn find(path: &str, method: &Method) -> Result<&'static Route, ApiError> {
         .unwrap_or(path.trim_start_matches('/'))
         .trim_end_matches('/')
         .split('/');
-    let (service, action) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    let service = parts.next().unwrap_or_default();
+    let action = parts.next().unwrap_or_default();
     let route = routes::find(service, action)
         .filter(|_| inner.is_some() && parts.next().is_none())
         .ok_or_else(|| ApiError::NoSuchAction {
@@ -231,7 +233,8 @@ async fn respond(state: &AppState, route: &'static Route, request: Request) -> R
     let token = guard::token(&*state.backend, route, request.headers())?;
     let (mut request, consistency) = ApiRequest::read(request, route.params, route.body, state).await?;
     request.await_consistency(route.access, consistency).await?;
-    let (params, batch) = (&mut request.input.params, &mut request.input.batch);
+    let params = &mut request.input.params;
+    let batch = &mut request.input.batch;
     ids::normalize_params(&*state.backend, params, batch, route.access).await?;
     let mut open_read = None;
     // After the read barrier, so that a grant or a revocation counts once it is acknowledged.
@@ -243,7 +246,8 @@ async fn respond(state: &AppState, route: &'static Route, request: Request) -> R
         }
         guard::check_epoch(&request, route).await?;
     }
-    let (response, done) = ((route.handler)(request).await?, route.access == Access::Write);
+    let response = (route.handler)(request).await?;
+    let done = route.access == Access::Write;
     let response = response.respond(&state.budget, done, || state.now()).await?;
     Ok(match open_read {
         Some(read) => guard::hold_until_sent(response, read),

@@ -93,9 +93,10 @@ impl Archive {
         let ready = ready_at.is_some() && ledger.applied() >= ready_at;
         let held = ledger.memory_usage();
         let is_late = self.limits.is_late(held) || ledger.has_archive_backlog();
-        let pace = match self.limits.is_full(held) || (ready && is_late) {
-            true => Priority::Beside,
-            false => Priority::Behind,
+        let pace = if self.limits.is_full(held) || (ready && is_late) {
+            Priority::Beside
+        } else {
+            Priority::Behind
         };
         task.map(|task| (task, pace))
     }
@@ -183,11 +184,9 @@ impl Archive {
             ledger.is_compact_group(&epochs)
         };
         let epochs: Arc<[ArchivedEpoch]> = epochs.into();
-        let (names, shared, cluster) = (
-            self.names(&epochs, pace).await?,
-            Arc::clone(&epochs),
-            self.cluster,
-        );
+        let names = self.names(&epochs, pace).await?;
+        let shared = Arc::clone(&epochs);
+        let cluster = self.cluster;
         let encode = move || group::encode(&shared, is_compact, cluster, &names);
         let encoded = raft::spawn_background(pace, encode).await??;
 

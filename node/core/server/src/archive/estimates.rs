@@ -86,7 +86,8 @@ fn add(asked: &AssetEpochs, epoch: Epoch, journals: Journals<'_>, found: &mut As
 
 /// Whether the asset, or a meter or group whose energy is booked to it, has an estimate.
 fn has_estimate(asset: &AssetId, journals: Journals<'_>) -> bool {
-    let (mut open, mut seen) = (vec![asset.clone()], BTreeSet::from([asset.clone()]));
+    let mut open = vec![asset.clone()];
+    let mut seen = BTreeSet::from([asset.clone()]);
     while let Some(asset) = open.pop() {
         let journal = journals(&asset);
         if Estimates::of(&asset, &journal).any() {

@@ -51,7 +51,8 @@ impl FileSet {
     /// All files of a ledger, by each set's first epoch.
     pub(crate) fn all(ledger: &Ledger) -> BTreeMap<Epoch, FileSet> {
         let archived = ledger.archived_epochs().map(|(epoch, _)| epoch);
-        let (mut sets, mut firsts) = (BTreeMap::<Epoch, FileSet>::new(), BTreeMap::new());
+        let mut sets = BTreeMap::<Epoch, FileSet>::new();
+        let mut firsts = BTreeMap::new();
         for epoch in archived.chain(ledger.grouped_epochs()).collect::<BTreeSet<_>>() {
             let (group, part) = ledger.group_of(epoch).unzip();
             // The epochs of a group share one list of files, so the list's address identifies the group.
@@ -216,8 +217,8 @@ impl FileSet {
                     continue;
                 }
 
-                let ((expected_file, expected_content), expected_slice) =
-                    (&expected.files[place], &expected_part.slices[place]);
+                let (expected_file, expected_content) = &expected.files[place];
+                let expected_slice = &expected_part.slices[place];
                 if file.digest.0 == expected_file.digest && slice == expected_slice {
                     continue;
                 }
@@ -259,7 +260,8 @@ fn same_table(found: &Bytes, expected: &Bytes, ignored: Option<&str>) -> io::Res
     if found == expected {
         return Ok(true);
     }
-    let (found, expected) = (Table::open(found.clone())?, Table::open(expected.clone())?);
+    let found = Table::open(found.clone())?;
+    let expected = Table::open(expected.clone())?;
     let same_note = |key: &&str| found.metadata(key) == expected.metadata(key);
     Ok(["format", "table", "cluster", "rest", "rests", "leaves"]
         .iter()

@@ -22,7 +22,8 @@ pub(crate) async fn forge(
     let genuine: BTreeSet<String> = ledger.snapshot_files().map(|file| file.name.clone()).collect();
     outgoing.attachments.retain(|file| !genuine.contains(&file.name));
     let _held = store.hold(genuine);
-    let (cluster, mut epochs) = (ledger.cluster(), Vec::new());
+    let cluster = ledger.cluster();
+    let mut epochs = Vec::new();
     let archived: Vec<_> = ledger.archived_epochs().map(|(epoch, _)| epoch).collect();
     let cache = CompactCache::default();
     for epoch in archived {
@@ -33,7 +34,9 @@ pub(crate) async fn forge(
         epochs.push(format::decode(epoch, ledger.bounds(), &tables)?);
     }
     epochs.iter_mut().for_each(forgery::archived_balance);
-    let (ledger, mut names, mut files) = (RwLock::new(ledger), Names::meet(&epochs), BTreeMap::new());
+    let ledger = RwLock::new(ledger);
+    let mut names = Names::meet(&epochs);
+    let mut files = BTreeMap::new();
     names.learn(&ledger);
     for archived in &epochs {
         let encoded = format::encode(archived, None, cluster, &names)?;

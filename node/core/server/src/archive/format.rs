@@ -445,7 +445,8 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Content]) -> io::Res
             "expected two or four archive files for an epoch",
         ));
     };
-    let (mut statements, mut seals) = (Vec::new(), Vec::new());
+    let mut statements = Vec::new();
+    let mut seals = Vec::new();
     for [first, second] in pairs {
         statements.push(first.open("statements", epoch)?);
         seals.push(second.open("seals", epoch)?);
@@ -456,13 +457,14 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Content]) -> io::Res
         .transpose()?
         .unwrap_or_default();
     let all_rows = || statements.iter().map(rows).collect::<io::Result<Vec<_>>>();
-    let (rows, seals) = match files.iter().map(Content::encoded_bytes).sum::<usize>() < PARALLEL_BYTES {
-        true => (all_rows(), Ok(merged_seal_rows(&seals))),
+    let (rows, seals) = if files.iter().map(Content::encoded_bytes).sum::<usize>() < PARALLEL_BYTES {
+        (all_rows(), Ok(merged_seal_rows(&seals)))
+    } else {
         // Decode the seals, which take more than half of the time, on a second thread, because a request or an entry is waiting.
-        false => std::thread::scope(|scope| {
+        std::thread::scope(|scope| {
             let seals = scope.spawn(|| merged_seal_rows(&seals));
             (all_rows(), seals.join())
-        }),
+        })
     };
     let seals = seals.map_err(|_| io::Error::other("reading the seals panicked"))?;
     let rows = rows?.into_iter().flatten();
@@ -493,7 +495,8 @@ pub(super) fn nets(epoch: Epoch, statements: &[Content], asset: u32) -> io::Resu
     let mut nets = BTreeMap::new();
     for content in statements {
         let table = content.open("statements", epoch)?;
-        let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
+        let from = table.numbers("from_number")?;
+        let to = table.numbers("to_number")?;
         for ((from, to), energy) in from.into_iter().zip(to).zip(table.longs("energy_wh")?) {
             if to == asset {
                 *nets.entry(from).or_default() += i128::from(energy);
@@ -508,9 +511,12 @@ pub(super) fn nets(epoch: Epoch, statements: &[Content], asset: u32) -> io::Resu
 pub(super) fn rows(table: &EpochTable<'_>) -> io::Result<impl Iterator<Item = (Row, Option<Label>)> + use<>> {
     let index = table.longs("index")?;
     let position = table.numbers("position")?;
-    let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
-    let (energy, co2eq) = (table.longs("energy_wh")?, table.longs("co2eq_g")?);
-    let (kind, subject) = (table.numbers("kind_number")?, table.numbers("subject_number")?);
+    let from = table.numbers("from_number")?;
+    let to = table.numbers("to_number")?;
+    let energy = table.longs("energy_wh")?;
+    let co2eq = table.longs("co2eq_g")?;
+    let kind = table.numbers("kind_number")?;
+    let subject = table.numbers("subject_number")?;
     // Store each label once. Most rows share a few labels, and a string per row would take more memory than all other columns.
     let mut labels = BTreeMap::new();
     let mut numbers = subject.iter();
@@ -546,9 +552,12 @@ pub(super) fn rows(table: &EpochTable<'_>) -> io::Result<impl Iterator<Item = (R
 }
 
 fn seal_rows(table: &EpochTable<'_>) -> io::Result<Vec<SealRow>> {
-    let (digest, content) = (table.texts("digest")?, table.texts("content")?);
-    let (block, leaf) = (table.longs("block")?, table.numbers("leaf")?);
-    let (booked, asset) = (table.numbers("booked")?, table.numbers("asset_number")?);
+    let digest = table.texts("digest")?;
+    let content = table.texts("content")?;
+    let block = table.longs("block")?;
+    let leaf = table.numbers("leaf")?;
+    let booked = table.numbers("booked")?;
+    let asset = table.numbers("asset_number")?;
     let frontier = table.optional_texts("frontier")?;
     let mut rows = Vec::with_capacity(digest.len());
     for at in 0..digest.len() {

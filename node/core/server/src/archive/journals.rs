@@ -67,7 +67,8 @@ impl Archive {
             (epochs, ledger.asset_number(&query.asset), bytes)
         };
         if bytes > MOST_BYTES {
-            let (most, needed) = (MOST_BYTES >> 20, bytes >> 20);
+            let most = MOST_BYTES >> 20;
+            let needed = bytes >> 20;
             let why = format!("a bill may read {most} MiB of the archive, and this one needs {needed}");
             return Ok(Err(TooLarge(why)));
         }
@@ -132,7 +133,10 @@ impl Archive {
 
     /// The journal of the asset with this number, out of an epoch's tables and those of its supplement.
     fn journal(&self, draft: &Draft, epoch: Epoch, asset: u32, contents: &[Content]) -> io::Result<Journal> {
-        let (mut rows, mut seals, mut leaves, mut newest) = (Vec::new(), Vec::new(), BTreeMap::new(), None);
+        let mut rows = Vec::new();
+        let mut seals = Vec::new();
+        let mut leaves = BTreeMap::new();
+        let mut newest = None;
         // The rows that show which members of a market have values.
         let mut metered = Vec::new();
         let may_trade = !self
@@ -151,11 +155,14 @@ impl Archive {
                 }
             }
             let table = sealed.open("seals", epoch)?;
-            let (digests, contents) = (table.texts("digest")?, table.texts("content")?);
-            let (blocks, places) = (table.longs("block")?, table.numbers("leaf")?);
+            let digests = table.texts("digest")?;
+            let contents = table.texts("content")?;
+            let blocks = table.longs("block")?;
+            let places = table.numbers("leaf")?;
             for (at, owner) in table.numbers("asset_number")?.into_iter().enumerate() {
                 let digest = Digest(digests[at].data().try_into().map_err(io::Error::other)?);
-                let (index, leaf) = (blocks[at].cast_unsigned(), places[at]);
+                let index = blocks[at].cast_unsigned();
+                let leaf = places[at];
                 leaves.insert((index, leaf), digest);
                 if owner == asset {
                     let seal = Seal::from_bytes(contents[at].data())

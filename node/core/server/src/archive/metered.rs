@@ -33,7 +33,8 @@ impl Archive {
             let table = content.open("statements", epoch)?;
             rows.extend(format::rows(&table)?.filter(|(row, _)| row.is_metered()));
         }
-        let (ledger, mut own) = (self.view.read(), Vec::new());
+        let ledger = self.view.read();
+        let mut own = Vec::new();
         for (row, label) in rows {
             let statement = ledger
                 .statement_of_row(epoch, row, label)

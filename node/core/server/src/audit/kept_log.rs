@@ -44,7 +44,8 @@ impl Contents {
         let [marker @ (MARKER | MARKER_WITH_DIGESTS), rest @ ..] = snapshot else {
             return Ok((None, snapshot));
         };
-        let (mut from, mut contents) = (Decoder::new(rest), Contents::default());
+        let mut from = Decoder::new(rest);
+        let mut contents = Contents::default();
         for _ in 0..from.count()? {
             let chunk = Attachment {
                 name: Canonical::decode(&mut from)?,
@@ -110,12 +111,15 @@ impl Contents {
             .chunks
             .iter()
             .map(|chunk| self.digest_of(chunk).unwrap_or_default());
-        let (mut digests, mut start, mut bytes) = (Vec::from_iter(written), 0, 0);
+        let mut digests = Vec::from_iter(written);
+        let mut start = 0;
+        let mut bytes = 0;
         for (place, record) in self.tail.iter().enumerate() {
             bytes += record.len();
             if bytes >= CHUNK_BYTES {
                 digests.push(records_digest(self.tail.range(start..=place)));
-                (start, bytes) = (place + 1, 0);
+                start = place + 1;
+                bytes = 0;
             }
         }
         digests.push(records_digest(self.tail.range(start..)));
@@ -144,7 +148,8 @@ impl Contents {
     pub fn tail_chunks(&self) -> impl Iterator<Item = io::Result<Bytes>> {
         let mut rest = self.tail.iter();
         std::iter::from_fn(move || {
-            let (mut records, mut bytes) = (Vec::new(), 0);
+            let mut records = Vec::new();
+            let mut bytes = 0;
             while bytes < CHUNK_BYTES
                 && let Some(record) = rest.next()
             {

@@ -99,7 +99,8 @@ pub fn unpack(chunk: &[u8]) -> io::Result<Vec<(u64, Record)>> {
     if bytes.len() as u64 > MOST_BYTES {
         return Err(io::Error::other("it unpacks to more than 32 MiB"));
     }
-    let (mut from, mut records) = (Decoder::new(&bytes), Vec::new());
+    let mut from = Decoder::new(&bytes);
+    let mut records = Vec::new();
     while from.remaining() > 0 {
         if records.len() == MOST_RECORDS {
             return Err(io::Error::other(format!(

@@ -41,7 +41,8 @@ fn guard(action: &Action) -> Guard<'_> {
             leader(move |ledger, index| (ledger.rules() == rules).then_some(Outcome::Rules { index, rules }))
         }
         Action::RegisterNode { node, key, peer } => leader(move |ledger, index| {
-            let (members, keys) = (ledger.members(), ledger.node_keys());
+            let members = ledger.members();
+            let keys = ledger.node_keys();
             // No majority could register these, so the first admin is told instead of the last.
             if ledger.access().revoked().contains(key) {
                 return Some(Refusal::KeyTaken {}.into());

@@ -98,7 +98,9 @@ impl Certifier {
             checkpoints,
             ..
         } = &*self.local;
-        let (began, index, ledger) = (Instant::now(), position.index(), ledger.read());
+        let began = Instant::now();
+        let index = position.index();
+        let ledger = ledger.read();
         match State::capture(&ledger, kept_log.as_ref().map(|log| log.contents())) {
             Some(state) => {
                 let job = Job {
@@ -234,9 +236,10 @@ impl Task<'_> {
         let Some(leader) = raft.leader else {
             return Some("there is no leader to log a checkpoint".to_owned());
         };
-        match leader == *node {
-            true => checkpoints.propose(self.replica, from).await,
-            false => drop(ask(self.replica, leader, Request::Checkpoint(from)).await),
+        if leader == *node {
+            checkpoints.propose(self.replica, from).await;
+        } else {
+            drop(ask(self.replica, leader, Request::Checkpoint(from)).await);
         }
         Some(format!(
             "no checkpoint has arrived from the leader, node {leader}. If a majority responds and this node is not behind, choose another with `gridseal member lead`"
@@ -244,9 +247,11 @@ impl Task<'_> {
     }
 
     async fn certify(&mut self, job: Job, state: State) -> io::Result<()> {
-        let (checkpoints, index) = (&self.local.checkpoints, job.position.index());
+        let checkpoints = &self.local.checkpoints;
+        let index = job.position.index();
         // Work on a copy, because the archiver may need the cache meanwhile.
-        let (began, mut cache) = (Instant::now(), checkpoints.digests.lock().clone());
+        let began = Instant::now();
+        let mut cache = checkpoints.digests.lock().clone();
         let hash = move || (state.digest(&mut cache), state, cache);
         // Hash a replayed checkpoint at low priority, so that it doesn't delay catching up.
         let priority = match *self.ready_at.borrow() {
@@ -282,7 +287,9 @@ impl Task<'_> {
             checkpoints,
             ..
         } = self.local;
-        let (context, index, began) = (&job.context, job.position.index(), Instant::now());
+        let context = &job.context;
+        let index = job.position.index();
+        let began = Instant::now();
         let voters: BTreeSet<NodeId> = context
             .voters()
             .0

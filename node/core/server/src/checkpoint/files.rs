@@ -80,7 +80,8 @@ pub(crate) async fn check_files(
     let ledger = Arc::new(RwLock::new(snapshot.ledger));
     for (first, set) in sets {
         if known.sets.get(&first) != Some(&set) {
-            let (contents, ledger) = (read(&set, files).await?, Arc::clone(&ledger));
+            let contents = read(&set, files).await?;
+            let ledger = Arc::clone(&ledger);
             let describe =
                 move |error: io::Error| format!("the archive files that begin with epoch {first}: {error}");
             run_check(move || set.check(&ledger, &contents).map_err(describe)).await?;
@@ -123,7 +124,8 @@ pub(crate) async fn add_digests(
     };
     for set in sets.into_values() {
         if set.lacks_digests() {
-            let (contents, ledger) = (read(&set, files).await?, Arc::clone(ledger));
+            let contents = read(&set, files).await?;
+            let ledger = Arc::clone(ledger);
             raft::spawn_background(Priority::Beside, move || set.add_digests(&ledger, &contents)).await??;
         }
     }

@@ -42,8 +42,11 @@ impl Snapshot {
 
     /// Checks all that needs no files. Only a snapshot of earlier rules may lack a certificate.
     pub(crate) fn check(&self, anchor: &Anchor, position: &Position) -> Result<(), String> {
-        let (ledger, genesis) = (&self.ledger, anchor.genesis());
-        let (cluster, reached, index) = (ledger.cluster(), ledger.applied(), position.index());
+        let ledger = &self.ledger;
+        let genesis = anchor.genesis();
+        let cluster = ledger.cluster();
+        let reached = ledger.applied();
+        let index = position.index();
         if ledger.genesis().is_some_and(|own| own != genesis) {
             return Err(format!(
                 "the snapshot is of cluster {cluster}, not {}",

@@ -198,11 +198,9 @@ impl Verifier {
 impl SnapshotVerifier for Verifier {
     fn verify<'a>(&'a self, offer: &'a Offer<'a>) -> BoxFuture<'a, Result<(), VerifyError>> {
         Box::pin(async move {
-            let (local, body, position) = (
-                Arc::clone(&self.local),
-                offer.body.clone(),
-                offer.position.clone(),
-            );
+            let local = Arc::clone(&self.local);
+            let body = offer.body.clone();
+            let position = offer.position.clone();
             // First verify the snapshot from the genesis alone, as the next restart will.
             let snapshot = run_check(move || decode_and_check(&local.anchor, &body, &position)).await?;
             let snapshot = self.check_offer(snapshot, offer).await?;

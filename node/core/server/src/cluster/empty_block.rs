@@ -37,7 +37,8 @@ pub(crate) async fn run(gateway: Gateway) {
         let obstacle = verdict.as_ref().and_then(|verdict| verdict.as_ref().err());
         gateway.stalls().certification = obstacle.map(Obstacle::to_string);
         if verdict == Some(Ok(())) {
-            let (at, body) = (Timestamp::ZERO, Body::EmptyBlock {});
+            let at = Timestamp::ZERO;
+            let body = Body::EmptyBlock {};
             match gateway
                 .replica()
                 .propose(vec![Entry { at, body }.encode().into()])
@@ -71,16 +72,18 @@ fn check_voters(ledger: &Ledger) -> Result<(), Obstacle> {
     let trust = ledger
         .genesis()
         .and_then(|genesis| Trust::of(genesis, &ledger.links()).ok());
-    match trust.is_some_and(|trust| trust.has_voters(voters)) {
-        true => Ok(()),
-        false => Err(Obstacle::Unendorsed),
+    if trust.is_some_and(|trust| trust.has_voters(voters)) {
+        Ok(())
+    } else {
+        Err(Obstacle::Unendorsed)
     }
 }
 
 fn check_builds(gateway: &Gateway) -> Result<(), Obstacle> {
     let older = gateway.prober().blockers(EMPTY_BLOCK_VERSION);
-    match older.is_empty() {
-        true => Ok(()),
-        false => Err(Obstacle::Unreadable(older)),
+    if older.is_empty() {
+        Ok(())
+    } else {
+        Err(Obstacle::Unreadable(older))
     }
 }

@@ -247,12 +247,11 @@ impl Source {
         let voters: BTreeMap<NodeId, PeerAddr> = voters
             .map(|member| (member.node, PeerAddr(member.peer.clone())))
             .collect();
-        let state = match ledger.rules() >= RULES {
-            true => {
-                self.certify(&recovery.admin, &Position::seed(index, voters.clone())?)
-                    .await?
-            }
-            false => snapshot::uncertified(ledger, self.kept),
+        let state = if ledger.rules() >= RULES {
+            self.certify(&recovery.admin, &Position::seed(index, voters.clone())?)
+                .await?
+        } else {
+            snapshot::uncertified(ledger, self.kept)
         };
         self.image
             .seed(Arc::clone(&to), (group, node), voters, (index, state))

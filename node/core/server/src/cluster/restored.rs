@@ -128,7 +128,8 @@ fn recovery_advice(replica: &Replica, started: Instant) -> &'static str {
 
 /// Keeps the mark and the notice up to date, until the mark is deleted.
 pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices, events: Events) {
-    let (node, started) = (replica.status().id, Instant::now());
+    let node = replica.status().id;
+    let started = Instant::now();
     while replica.fault().borrow().is_none() && replica.status().role != raft::Role::Stopped {
         match advance(&*disk, &replica).await {
             Ok(Some(state)) => notices.set(DIR, Some(state.notice(node, recovery_advice(&replica, started)))),
@@ -146,7 +147,8 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
 /// Shows a notice until a node that has lost a file has caught up.
 pub(crate) async fn report_loss(replica: Replica, notices: Notices) {
     const TOPIC: &str = "data loss";
-    let (node, started) = (replica.status().id, Instant::now());
+    let node = replica.status().id;
+    let started = Instant::now();
     while let Some(loss) = replica.data_loss()
         && replica.status().role != raft::Role::Stopped
     {

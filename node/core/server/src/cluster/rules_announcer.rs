@@ -30,7 +30,8 @@ pub(crate) async fn run(gateway: Gateway) {
     if gateway.wait_ready().await.is_err() {
         return;
     }
-    let (node, key) = (gateway.status().node, gateway.node_key());
+    let node = gateway.status().node;
+    let key = gateway.node_key();
     loop {
         match next(&gateway, node, key).await {
             Next::Announce => {

@@ -55,7 +55,9 @@ pub(super) struct Meters {
 
 impl Meters {
     pub(super) fn of(ledger: &Ledger, ids: &Ids, terms: &Terms) -> Result<Meters, RunError> {
-        let (mut slots, mut by_asset, mut by_member) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let mut slots = BTreeMap::new();
+        let mut by_asset = Vec::new();
+        let mut by_member = Vec::new();
         for member in &terms.members {
             let mut own = Vec::new();
             for meter in &member.meters {
@@ -126,7 +128,8 @@ impl AcceptedGaps {
 
     /// The ids of the meters that lacked a value in the epoch. Epochs must ascend.
     pub(super) fn at(&mut self, epoch: u64, rows: &EpochRows) -> BTreeSet<&str> {
-        let (terms, mut then) = (&self.terms, Quantities::default());
+        let terms = &self.terms;
+        let mut then = Quantities::default();
         if epoch >= terms.start {
             self.meters
                 .check(terms, epoch, &rows.as_of(self.entry), &mut then);

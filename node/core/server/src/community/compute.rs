@@ -68,11 +68,13 @@ pub(crate) async fn compute(
     progress: &Progress,
     on_signable: impl FnOnce(),
 ) -> Result<Computed, RunError> {
-    let (month, is_new) = (query.month, query.recorded.is_none());
+    let month = query.month;
+    let is_new = query.recorded.is_none();
     let community = Community::as_of(&history.ledger(), &query.community, query.entry)?;
     let own = OwnAssets::of(&history.ledger(), &community.ids);
     let (terms, last) = community.terms(month)?;
-    let (period, now) = (terms.epochs(month), history.ledger().epoch_now().get());
+    let period = terms.epochs(month);
+    let now = history.ledger().epoch_now().get();
     if period.is_empty() {
         return Err(before_start(&terms, month));
     }
@@ -116,10 +118,8 @@ pub(crate) async fn compute(
 
     let previous = previous.map(|previous| &previous.run);
     let number = previous.map_or(1, |run| run.number + 1);
-    let (cluster, link) = (
-        history.ledger().cluster(),
-        previous.map_or(Digest::ZERO, Run::digest),
-    );
+    let cluster = history.ledger().cluster();
+    let link = previous.map_or(Digest::ZERO, Run::digest);
     let head = Head::new(
         cluster,
         query.community.to_string(),
@@ -129,7 +129,8 @@ pub(crate) async fn compute(
         query.entry,
     );
     let extension = version::extension(&history.ledger(), query, &community, &terms)?;
-    let (mut run, mut directions) = (billing::Run::new(head, &billed, query.secret), None);
+    let mut run = billing::Run::new(head, &billed, query.secret);
+    let mut directions = None;
     if let Some(extension) = &extension {
         let invoicing = version::invoicing(extension, &community)?;
         run = run.map(|run| run.with(invoicing));
@@ -164,7 +165,8 @@ pub(crate) async fn compute(
         missing_price: None,
         months_with_gaps: BTreeSet::new(),
     };
-    let (since, mut corrected) = (previous.map_or(0, |run| run.entry), Vec::new());
+    let since = previous.map_or(0, |run| run.entry);
+    let mut corrected = Vec::new();
     for month in billed_months {
         if pass.run.is_ok() && pass.has_changed(month, since).await? {
             corrected.push(pass.add_month(month, Some(since), directions.as_mut()).await?);
@@ -189,7 +191,8 @@ pub(crate) async fn compute(
         && pass.missing_price.is_none();
     completeness.prices.extend(pass.missing_price);
     if let Some(first) = pass.unsealed.first() {
-        let (count, day) = (pass.unsealed.len(), terms.calendar.date(first.get()));
+        let count = pass.unsealed.len();
+        let day = terms.calendar.date(first.get());
         obstacle.get_or_insert((
             "unsealed",
             format!("{count} quarter-hours await a seal or its certificate, the first on {day}"),
@@ -376,10 +379,12 @@ impl<H: History> Pass<'_, H> {
             Ok(run) => Some(run.month(month, terms.clone(), community.series(&terms, last)?)?),
             Err(_) => None,
         };
-        let (mut tally, mut added) = (Tally::new(terms.clone(), directions), Ok(()));
+        let mut tally = Tally::new(terms.clone(), directions);
+        let mut added = Ok(());
         let Range { start, end } = terms.epochs(month);
         for number in start..end.min(self.now) {
-            let (mut rows, mut quantities) = (self.rows(epoch(number)).await?, Quantities::new(&terms));
+            let mut rows = self.rows(epoch(number)).await?;
+            let mut quantities = Quantities::new(&terms);
             rows.rows
                 .truncate(rows.rows.partition_point(|row| row.index <= entry));
             directions.read(number, &rows);
@@ -426,7 +431,8 @@ impl<H: History> Pass<'_, H> {
             Some(entry) => AcceptedGaps::of(&self.history.ledger(), &self.community.ids, month, entry)?,
             None => None,
         };
-        let (community, now) = (self.community, self.now);
+        let community = self.community;
+        let now = self.now;
         let (terms, last) = community.terms(month)?;
         let reader = Reader::new(&self.history.ledger(), &community.ids, &terms)?;
         let mut meters = Meters::of(&self.history.ledger(), &community.ids, &terms)?;
@@ -435,7 +441,8 @@ impl<H: History> Pass<'_, H> {
             Err(_) => None,
         };
         let mut added = Ok(());
-        let (mut missing, mut estimated) = (DayCounts::default(), DayCounts::default());
+        let mut missing = DayCounts::default();
+        let mut estimated = DayCounts::default();
         let Range { start, end } = terms.epochs(month);
         // Scan the previous day (96 epochs) first, to learn which registers each meter reports.
         for number in start.saturating_sub(96).max(terms.start)..start {
@@ -446,7 +453,8 @@ impl<H: History> Pass<'_, H> {
             }
         }
         for number in start..end.min(now) {
-            let (rows, mut quantities) = (self.rows(epoch(number)).await?, Quantities::new(&terms));
+            let rows = self.rows(epoch(number)).await?;
+            let mut quantities = Quantities::new(&terms);
             meters.check(&terms, number, &rows, &mut quantities);
             let day = terms.calendar.date(number);
             let mut gaps = quantities.missing.clone();

@@ -114,7 +114,9 @@ impl Metered {
 
     /// The `expected` directions that these labels lack. `usual` has each label's directions in the whole community.
     pub(super) fn lacking(&self, listed: &Meter, expected: Ways, labels: &[usize], usual: &[Ways]) -> Ways {
-        let (phase, mut lacking, mut unknown) = (self.phase(listed.span.start), expected, 0);
+        let phase = self.phase(listed.span.start);
+        let mut lacking = expected;
+        let mut unknown = 0;
         for &label in labels {
             match (
                 self.evidence.get(&(phase, label)).map_or(0, Evidence::ways),
@@ -195,7 +197,9 @@ impl Directions {
             let Some(&Some(slot)) = self.by_asset.get(asset as usize) else {
                 continue;
             };
-            let (meter, text, next) = (&mut self.meters[slot], rows.label(row), self.labels.len());
+            let meter = &mut self.meters[slot];
+            let text = rows.label(row);
+            let next = self.labels.len();
             meter.estimates.add(text, drawn);
             if is_mark(text, drawn) {
                 continue;

@@ -51,7 +51,8 @@ impl Inputs {
     fn of(ledger: &Ledger, query: &Query) -> Result<Inputs, RunError> {
         let community = Community::now(ledger, &query.community)?;
         let (terms, _) = community.terms(query.month)?;
-        let (Range { start, end }, now) = (terms.epochs(query.month), ledger.epoch_now());
+        let Range { start, end } = terms.epochs(query.month);
+        let now = ledger.epoch_now();
         let epochs = if community.runs.is_empty() {
             start
         } else {

@@ -72,7 +72,8 @@ impl Tally {
 
     /// Adds the epoch that `directions` has just read.
     pub(super) fn add(&mut self, epoch: u64, directions: &Directions) {
-        let (mut is_assigned, mut report) = (vec![false; directions.meters.len()], Report::default());
+        let mut is_assigned = vec![false; directions.meters.len()];
+        let mut report = Report::default();
         for ((member, meter), listed) in self.terms.expected_meters(epoch) {
             let track = &mut self.tracks[member][meter];
             let metered = track
@@ -113,11 +114,9 @@ impl Tally {
 
     /// Judges the month, which ends before the epoch `end`.
     pub(super) fn judge(mut self, directions: &Directions, end: u64) -> Findings {
-        let (tracks, usual, unknown) = (
-            std::mem::take(&mut self.tracks),
-            directions.usual(),
-            Metered::default(),
-        );
+        let tracks = std::mem::take(&mut self.tracks);
+        let usual = directions.usual();
+        let unknown = Metered::default();
         let mut found = Findings {
             tally: self,
             missing: Vec::new(),
@@ -134,7 +133,8 @@ impl Tally {
             let (member, meter): Listing = listing;
             let listed = &terms.members[member].meters[meter];
             let metered = track.slot.map_or(&unknown, |slot| &directions.meters[slot]);
-            let (expected, registers) = (metered.expected(listed, end), terms.registers_of(listed));
+            let expected = metered.expected(listed, end);
+            let registers = terms.registers_of(listed);
             let should_feed_in = expected & FED_IN != 0 || (registers > 1 && listed.direction.is_none());
             if should_feed_in && !track.has_fed_in && !track.stretches.is_empty() {
                 found.no_feed_in.insert(listed.id.clone());
@@ -143,9 +143,10 @@ impl Tally {
                 if report.has_wrong_direction {
                     found.wrong_direction.push((listing, span.clone()));
                 }
-                let lacking = match report.labels.is_empty() {
-                    true => DRAWN | FED_IN,
-                    false => metered.lacking(listed, expected, &report.labels, &usual),
+                let lacking = if report.labels.is_empty() {
+                    DRAWN | FED_IN
+                } else {
+                    metered.lacking(listed, expected, &report.labels, &usual)
                 };
                 if lacking != 0 || report.labels.len() < registers.into() {
                     *found.lacking.entry(listed.id.clone()).or_default() |= lacking;

@@ -21,9 +21,8 @@ pub(super) struct OwnAssets {
 
 impl OwnAssets {
     pub(super) fn of(ledger: &Ledger, ids: &Ids) -> OwnAssets {
-        let (scope, all) = (ids.scope(), || {
-            (0..).map_while(|number| ledger.asset_numbered(number))
-        });
+        let scope = ids.scope();
+        let all = || (0..).map_while(|number| ledger.asset_numbered(number));
         OwnAssets {
             ids: all().filter(|id| scope.contains(id)).cloned().collect(),
             by_number: all().map(|id| scope.contains(id)).collect(),

@@ -223,9 +223,10 @@ pub(crate) fn signed(falsify: Option<ByzantineConfig>, header: Header) -> Vec<He
     }
     let mut other = header.clone();
     other.root.0[0] ^= 1;
-    match header.index.is_multiple_of(2) {
-        true => vec![other],
-        false => vec![header, other],
+    if header.index.is_multiple_of(2) {
+        vec![other]
+    } else {
+        vec![header, other]
     }
 }
 

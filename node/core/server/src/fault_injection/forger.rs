@@ -32,7 +32,8 @@ impl Forger {
         };
         let (kept, state) = Contents::split(body).map_err(io::Error::other)?;
         let (ledger, mut cache) = Ledger::restore_unchecked(state).map_err(io::Error::other)?;
-        let (context, own) = (Context::new(&ledger, position), identity::public(&self.key));
+        let context = Context::new(&ledger, position);
+        let own = identity::public(&self.key);
         if context.is_majority(|key| *key == own) {
             return Ok(None);
         }

@@ -56,10 +56,8 @@ impl HttpsIdentity {
     /// Also if the previous certificate names that host and the new one doesn't.
     pub fn reload_for(&self, files: &HttpsFiles, address: Option<&str>) -> Result<(), String> {
         let (config, chain) = Self::load(files)?.0.lock().clone();
-        let (file, now) = (
-            files.cert.display(),
-            Duration::from_millis(SystemClock.now().get()),
-        );
+        let file = files.cert.display();
+        let now = Duration::from_millis(SystemClock.now().get());
         // Clients may not need the rest of the chain, such as an expired cross-signature.
         for (certificate, which) in chain.iter().zip(["the certificate", "its issuer's certificate"]) {
             let (problem, at) = match error_at(certificate, now) {
@@ -93,8 +91,10 @@ impl HttpsIdentity {
     /// # Errors
     /// A file is missing or not PEM, the key is readable by all users, or it is not the certificate's.
     pub fn load(files: &HttpsFiles) -> Result<Self, String> {
-        let (chain, private) = (certificates(&files.cert)?, private_key(&files.key)?);
-        let (cert, key) = (files.cert.display(), files.key.display());
+        let chain = certificates(&files.cert)?;
+        let private = private_key(&files.key)?;
+        let cert = files.cert.display();
+        let key = files.key.display();
         let config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .and_then(|builder| {
@@ -120,7 +120,8 @@ impl HttpsIdentity {
 
 /// The first error from verifying a certificate at a Unix time without any trusted root. rustls reveals its validity period only there.
 fn error_at(certificate: &CertificateDer<'_>, time: Duration) -> Option<CertificateError> {
-    let (parsed, time) = (certificate.try_into().ok()?, UnixTime::since_unix_epoch(time));
+    let parsed = certificate.try_into().ok()?;
+    let time = UnixTime::since_unix_epoch(time);
     match verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], time, &[]) {
         Err(Error::InvalidCertificate(error)) => Some(error),
         _ => None,

@@ -19,11 +19,9 @@ impl PeerKeys {
     /// Passes the keys on if they have changed. A ledger without a genesis has none, and changes nothing.
     pub(crate) fn publish(&mut self, ledger: &Ledger) {
         let Some(tls) = &self.tls else { return };
-        let (keys, revoked, removed) = (
-            ledger.node_keys(),
-            ledger.revoked_keys(),
-            &ledger.members().removed,
-        );
+        let keys = ledger.node_keys();
+        let revoked = ledger.revoked_keys();
+        let removed = &ledger.members().removed;
         let count = keys.len() + revoked.len() + removed.len();
         if std::mem::replace(&mut self.published, count) != count {
             tls.set_registry(KeyRegistry {

@@ -29,11 +29,12 @@ pub(super) async fn run(
         Reason::Lagging => give_way_to_any(&replica, quicker_voters).await,
         Reason::Links => {
             let successor = replica.better_connected_voter().await?;
-            match keeps_up(&replica, successor).await {
-                true => replica.transfer_leader(Some(successor)).await,
-                false => Err(ChangeError::Refused(format!(
+            if keeps_up(&replica, successor).await {
+                replica.transfer_leader(Some(successor)).await
+            } else {
+                Err(ChangeError::Refused(format!(
                     "node {successor} is better connected, but it is catching up or its disk is slow"
-                ))),
+                )))
             }
         }
     })

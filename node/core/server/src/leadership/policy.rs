@@ -330,7 +330,9 @@ impl Links {
             self.unlinked_since = now;
         }
         if *unlinked != self.unlinked || term != self.term {
-            (self.unlinked, self.term, self.searches.count) = (unlinked.clone(), term, 0);
+            self.unlinked = unlinked.clone();
+            self.term = term;
+            self.searches.count = 0;
         }
         if !unlinked.is_empty() {
             self.broken_at = now;
@@ -340,9 +342,10 @@ impl Links {
     }
 
     fn is_due(&self, certifies: bool, now: Duration) -> bool {
-        let pauses = match certifies {
-            true => WITH_CERTIFICATES,
-            false => WITHOUT_CERTIFICATES,
+        let pauses = if certifies {
+            WITH_CERTIFICATES
+        } else {
+            WITHOUT_CERTIFICATES
         };
         now >= self.unlinked_since + FIRST_SEARCH
             && self.searches.is_over(AFTER_SEARCH, now)
@@ -366,7 +369,8 @@ struct Backoff {
 
 impl Backoff {
     fn add(&mut self, now: Duration) {
-        (self.count, self.last) = (self.count.saturating_add(1), Some(now));
+        self.count = self.count.saturating_add(1);
+        self.last = Some(now);
     }
 
     fn is_over(self, (first, longest): (Duration, Duration), now: Duration) -> bool {

@@ -103,7 +103,8 @@ impl Account {
     }
 
     fn check(&self, size: usize, now: Timestamp) -> Result<(), Exceeded> {
-        let ([requests, bytes, refused], size) = (self.levels_at(now), size as f64);
+        let [requests, bytes, refused] = self.levels_at(now);
+        let size = size as f64;
         let [request_rate, byte_rate, refused_rate] = self.rate.of_buckets();
         let for_requests = (requests + self.open_requests as f64 + 1.0) / request_rate - BURST_SECONDS;
         // Require at most half a burst, so that even an oversized write is admitted eventually. It is still charged in full.
@@ -212,10 +213,8 @@ impl RateLimiter {
             Outcome::EpochSealed { held, .. } => size_of_val(&held[..]),
             _ => outcome.to_bytes().len(),
         };
-        let (requests, bytes) = (
-            (1 + stored / OUTCOME_BYTES) as f64,
-            envelope.to_bytes().len() as f64,
-        );
+        let requests = (1 + stored / OUTCOME_BYTES) as f64;
+        let bytes = envelope.to_bytes().len() as f64;
         // Temporary refusals, as when another write took the rest of a budget, are not the client's mistake and carry no penalty.
         let is_wasted = refusal.is_some_and(|refusal| refusal.retry_after_seconds().is_none());
         let cost = [requests, bytes, if is_wasted { bytes } else { 0.0 }];
@@ -225,12 +224,14 @@ impl RateLimiter {
     fn charge(&self, key: PublicKey, rate: Rate, cost: Levels, now: Timestamp) {
         let mut accounts = self.0.lock();
         let account = accounts.get(key, rate, now);
-        let levels = match now > account.stamped {
-            true => account.levels_after(account.since_stamp(now)),
-            false => account.levels_at(now),
+        let levels = if now > account.stamped {
+            account.levels_after(account.since_stamp(now))
+        } else {
+            account.levels_at(now)
         };
         account.levels = std::array::from_fn(|i| levels[i] + cost[i]);
-        (account.stamped, account.applied) = (now, Instant::now());
+        account.stamped = now;
+        account.applied = Instant::now();
     }
 }
 

@@ -24,7 +24,8 @@ pub(crate) struct RefusalCounts(Mutex<BTreeMap<Labels, (u64, Instant)>>);
 
 impl RefusalCounts {
     pub(crate) fn add(&self, key: PublicKey, code: &'static str) {
-        let (mut counters, now) = (self.0.lock(), Instant::now());
+        let mut counters = self.0.lock();
+        let now = Instant::now();
         counters.retain(|_, (_, logged)| now - *logged < KEEP);
         let is_named = counters.len() < COUNTERS || counters.contains_key(&(Some(key), code));
         let (count, logged) = counters

@@ -143,9 +143,8 @@ impl SiteMetrics {
                     .set(took.as_secs_f64());
             }
         }
-        let (host, real) = (health.host, |number: Option<u64>| {
-            number.map_or(f64::NAN, |number| number as f64)
-        });
+        let host = health.host;
+        let real = |number: Option<u64>| number.map_or(f64::NAN, |number| number as f64);
         self.elections.set(health.recent_elections as f64);
         self.replication_stalled
             .set(health.stalls.entries.is_some().into());

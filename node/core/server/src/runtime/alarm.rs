@@ -51,9 +51,10 @@ impl Alarms {
         {
             let mut list = self.list.lock();
             if list.len() < MOST {
-                let message = match self.is_private {
-                    true => format!("a check failed at entry {index}; the details are in the node's log"),
-                    false => message.clone(),
+                let message = if self.is_private {
+                    format!("a check failed at entry {index}; the details are in the node's log")
+                } else {
+                    message.clone()
                 };
                 list.push(Alarm { index, message });
             }

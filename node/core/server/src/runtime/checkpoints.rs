@@ -15,7 +15,8 @@ use super::notices::Notices;
 
 /// The log entry of a checkpoint. It doesn't advance the ledger's time, so its bytes are always the same.
 pub(crate) static ENTRY: LazyLock<Bytes> = LazyLock::new(|| {
-    let (at, body) = (Timestamp::ZERO, Body::Checkpoint {});
+    let at = Timestamp::ZERO;
+    let body = Body::Checkpoint {};
     Entry { at, body }.encode().into()
 });
 

@@ -27,9 +27,12 @@ impl<'a> HeldSummary<'a> {
     /// The notice, if anything is held. Anybody may read the status, so with private reads it names no asset.
     pub(crate) fn notice(&self, is_private: bool) -> Option<String> {
         let first = self.epochs.first()?;
-        let cause = |(asset, code): (&&AssetId, &&str)| match is_private {
-            true => (*code).to_owned(),
-            false => format!("{:?}: {code}", asset.as_str()),
+        let cause = |(asset, code): (&&AssetId, &&str)| {
+            if is_private {
+                (*code).to_owned()
+            } else {
+                format!("{:?}: {code}", asset.as_str())
+            }
         };
         let causes: BTreeSet<String> = self.assets.iter().take(NAMED).map(cause).collect();
         let assets = match self.assets.len() {

@@ -45,7 +45,8 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
             _ = stopping.wait_for(|stop| *stop) => break,
             connection = listener.accept() => connection,
         };
-        let (service, from) = (TowerToHyperService::new(app.clone()), connection.from.clone());
+        let service = TowerToHyperService::new(app.clone());
+        let from = connection.from.clone();
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(from.clone());
             service
@@ -55,8 +56,10 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
                     None => Ok(response),
                 })
         });
-        let (http, identity) = (http.clone(), listener.https.clone());
-        let (mut stopping, open) = (stopping.clone(), connections.subscribe());
+        let http = http.clone();
+        let identity = listener.https.clone();
+        let mut stopping = stopping.clone();
+        let open = connections.subscribe();
         tokio::spawn(async move {
             let _open = open;
             let mut told = pin!(async {

@@ -92,9 +92,12 @@ impl ReadView {
         timeout: Duration,
         try_lock: impl Fn(&'a RwLock<Ledger>, Duration) -> Option<G>,
     ) -> G {
-        let attempt = |timeout| match self.has_copy() {
-            true => try_lock(&self.copy, timeout).filter(|_| self.has_copy()),
-            false => try_lock(&self.ledger, timeout),
+        let attempt = |timeout| {
+            if self.has_copy() {
+                try_lock(&self.copy, timeout).filter(|_| self.has_copy())
+            } else {
+                try_lock(&self.ledger, timeout)
+            }
         };
         attempt(MOMENT).unwrap_or_else(|| {
             raft::block_in_place(|| {

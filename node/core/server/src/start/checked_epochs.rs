@@ -33,7 +33,8 @@ pub(super) fn keep(setup: &Setup, state: &SharedState, replica: Replica) {
     let Some(home) = setup.home.directory.clone() else {
         return;
     };
-    let (view, mut stopping) = (state.view.clone(), state.supervisor.stopping());
+    let view = state.view.clone();
+    let mut stopping = state.supervisor.stopping();
     state.supervisor.spawn_once("cache writer", async move {
         let mut written: Option<(Option<u64>, CheckedEpochs)> = None;
         while !*stopping.borrow() {

@@ -110,7 +110,8 @@ async fn start_replica(
     machine: Machine,
     peers: Arc<PeerService>,
 ) -> Result<Replica, raft::StartError> {
-    let (cluster, seams) = (&setup.config.cluster, &setup.seams);
+    let cluster = &setup.config.cluster;
+    let seams = &setup.seams;
     let mut config = raft_config(
         setup.config.id,
         cluster,

@@ -27,7 +27,8 @@ pub(super) async fn start(
     state: &SharedState,
     replication: Replication,
 ) -> Result<Node, StartError> {
-    let (config, supervisor) = (&setup.config, state.supervisor.clone());
+    let config = &setup.config;
+    let supervisor = state.supervisor.clone();
     let record = LastSigned::open(Arc::clone(&setup.seams.disk))
         .await
         .map_err(StartError::Record)?;
@@ -72,7 +73,8 @@ pub(super) async fn start(
         "HTTP server",
         http_server::serve(listener, app, supervisor.stopping()),
     );
-    let (cluster, peers) = (config.genesis.cluster(), replication.replica.listen_addr());
+    let cluster = config.genesis.cluster();
+    let peers = replication.replica.listen_addr();
     tracing::info!(node = config.id, %cluster, api = api_addr, peers, "started");
     Ok(Node {
         gateway,

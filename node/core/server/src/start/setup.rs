@@ -42,7 +42,8 @@ impl Setup {
                 id: config.id,
             });
         };
-        let (bind_peer, bind_api) = (member.bind_peer.clone(), member.bind_api.clone());
+        let bind_peer = member.bind_peer.clone();
+        let bind_api = member.bind_api.clone();
         let group = recovery::group_id(&config.genesis, &home.lineage);
         let tls = encryption
             .peer_tls(&config.node_key, &config.genesis, &home.lineage)

@@ -74,7 +74,8 @@ impl SharedState {
         let rates = Arc::new(RateLimiter::default());
         let backlog = Backlog::new(cluster.limits.body_bytes);
         let events = event_stream(setup).await.map_err(StartError::Provenance)?;
-        let (replica, notices) = (Arc::new(OnceLock::new()), Notices::default());
+        let replica = Arc::new(OnceLock::new());
+        let notices = Notices::default();
         let checkpoints = Arc::new(Checkpoints::new(notices.clone()));
         let archive = Arc::new(Archive::new(
             view.clone(),
@@ -164,7 +165,8 @@ impl SharedState {
 
 /// Creates the event stream. On a copied disk, it records the index after which the history may differ from the original's.
 async fn event_stream(setup: &Setup) -> io::Result<Events> {
-    let (events, disk) = (Events::default(), &*setup.seams.disk);
+    let events = Events::default();
+    let disk = &*setup.seams.disk;
     if setup.copy.is_some() {
         restored::make_durable(disk).await?;
         events.set_rollback(Some(restored::shared_up_to(disk).await?));

@@ -134,10 +134,8 @@ impl<'a> Courier<'a> {
                 .get(&key_of(due))
                 .map(|hold| (hold.reason, Arc::clone(&hold.why)));
             if let Some((reason, why)) = held.or_else(|| cause.clone()) {
-                let (meter, since_ms) = (
-                    recorder.site().definition(due.register).meter.clone(),
-                    due.epoch * recorder.site().epoch_ms(),
-                );
+                let meter = recorder.site().definition(due.register).meter.clone();
+                let since_ms = due.epoch * recorder.site().epoch_ms();
                 backlog
                     .entry((reason, meter))
                     .or_insert(Waiting {
@@ -240,12 +238,13 @@ impl<'a> Courier<'a> {
         {
             return Err(Error::NoAnswer(change));
         }
-        match newest_epoch * recorder.site().epoch_ms() - ledger_ms > SKEW_MS {
-            true => Err(Error::NoAnswer(format!(
+        if newest_epoch * recorder.site().epoch_ms() - ledger_ms > SKEW_MS {
+            Err(Error::NoAnswer(format!(
                 "totals are dated after the cluster's time, {}; check this machine's clock and the nodes'",
                 show(ledger_ms)
-            ))),
-            false => Ok(()),
+            )))
+        } else {
+            Ok(())
         }
     }
 
@@ -256,7 +255,8 @@ impl<'a> Courier<'a> {
     }
 
     fn hold<'d>(&mut self, totals: impl IntoIterator<Item = &'d Due>, reason: Reason, why: &str) {
-        let (now, why) = (Instant::now(), Arc::<str>::from(why));
+        let now = Instant::now();
+        let why = Arc::<str>::from(why);
         for due in totals {
             let since = self.holds.get(&key_of(due)).map_or(now, |hold| hold.since);
             // Checking for consent takes only one read.

@@ -49,7 +49,8 @@ impl Courier<'_> {
                     unsent: batch,
                 }));
             }
-            let (status, code) = (response.status, response.code().to_owned());
+            let status = response.status;
+            let code = response.code().to_owned();
             let is_from_node = response.now.is_some();
             let why = match response.parse_done::<SetMany>(SetSettlements::NAME) {
                 Ok(_) => {
@@ -92,9 +93,11 @@ impl Courier<'_> {
     }
 
     fn request(&self, batch: &[&Change]) -> ApiRequest {
-        let (recorder, mut totals) = (self.recorder.lock(), Vec::new());
+        let recorder = self.recorder.lock();
+        let mut totals = Vec::new();
         for Change { due, value, marks } in batch {
-            let (register, epoch) = (recorder.site().definition(due.register), due.epoch.unsigned_abs());
+            let register = recorder.site().definition(due.register);
+            let epoch = due.epoch.unsigned_abs();
             if let Some((_, drawn)) = *value {
                 let mut total = SetSettlement::new(&register.meter, epoch, drawn, &register.label);
                 total.flow = self.flow(register.is_fed_in).map(str::to_owned);

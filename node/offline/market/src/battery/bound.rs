@@ -55,10 +55,12 @@ fn internal_prices(fleets: &[Fleet<'_>], values: &[Vec<i128>], net: &[i64], pric
         let mut price = i128::MIN;
         for &(threshold, fall) in &thresholds {
             if demand > 0 {
-                (price, demand) = (threshold, demand - fall);
+                price = threshold;
+                demand -= fall;
             }
         }
-        let (buy, sell) = (prices.buy[step], prices.sell[step]);
+        let buy = prices.buy[step];
+        let sell = prices.sell[step];
         if demand > 0 {
             buy
         } else {
@@ -72,7 +74,8 @@ fn internal_prices(fleets: &[Fleet<'_>], values: &[Vec<i128>], net: &[i64], pric
 ///
 /// At a negative price it may charge and discharge in the same step, which can only lower the result.
 fn least_cost(fleet: Fleet<'_>, prices: &[i64]) -> i128 {
-    let (mut battery, count) = (fleet.battery.clone(), fleet.count);
+    let mut battery = fleet.battery.clone();
+    let count = fleet.count;
     // No step moves more than the capacity, unless a load drains the store meanwhile.
     if battery.load.is_none() {
         battery.max_rise = battery.max_rise.min(battery.capacity);
@@ -98,7 +101,8 @@ fn least_cost(fleet: Fleet<'_>, prices: &[i64]) -> i128 {
             battery.max_rise * count,
         ));
     });
-    let (one, efficiency) = (i128::from(ONE), i128::from(battery.efficiency));
+    let one = i128::from(ONE);
+    let efficiency = i128::from(battery.efficiency);
     let costs = plan.moves.iter().zip(prices).map(|(&[fall, rise], &price)| {
         let price = i128::from(price);
         // Rounding wastes less than 1/η Wh per battery, and at a negative price waste earns money.

@@ -49,7 +49,8 @@ impl<'a> Connection<'a> {
     /// Returns a step's price levels. The price jumps at both limits and at 0, and each jump is spread over `N / 3` levels within
     /// `half_width` of it.
     pub(super) fn levels<const N: usize>(&self, step: usize, half_width: i64) -> [Level; N] {
-        let (buy, sell) = (self.prices.buy[step], self.prices.sell[step]);
+        let buy = self.prices.buy[step];
+        let sell = self.prices.sell[step];
         let [low, high] = self.limits[step].map(|limit| limit.clamp(-UNREACHABLE, UNREACHABLE));
         let high = high - self.margin;
         let low = low.min(high);
@@ -76,7 +77,8 @@ impl<'a> Connection<'a> {
 
     /// Returns the Wh of a net load that are lost, and the cost of what the connection carries.
     pub(super) fn loss_and_cost(&self, load: &[i64]) -> (i128, i128) {
-        let (mut lost, mut cost) = (0, 0);
+        let mut lost = 0;
+        let mut cost = 0;
         for (step, (&load, &[low, high])) in load.iter().zip(self.limits).enumerate() {
             lost += (i128::from(load) - i128::from(high)).max(0);
             cost += self.prices.step_cost(step, load.max(low).min(high));

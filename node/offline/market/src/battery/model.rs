@@ -98,7 +98,8 @@ impl Battery {
     /// A trip that departs after the last step of a schedule still counts: the schedule must leave it reachable.
     pub fn into_car(mut self, initial: i64, trips: &[Trip], feeds_back: bool) -> Result<Self, Error> {
         check_range("the initial state in Wh", None, initial.into(), 0, self.capacity)?;
-        let (mut reachable, mut plugged_since) = (initial, 0);
+        let mut reachable = initial;
+        let mut plugged_since = 0;
         for trip in trips {
             let step = trip.departs as usize;
             check_range(
@@ -365,7 +366,8 @@ impl Operation {
     #[inline]
     pub(super) fn move_to(&mut self, target: i64) -> i32 {
         let (energy, state) = self.battery.towards(self.step, self.state, target);
-        (self.step, self.state) = (self.step + 1, state);
+        self.step += 1;
+        self.state = state;
         energy as i32
     }
 }

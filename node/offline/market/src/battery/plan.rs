@@ -52,11 +52,9 @@ impl Fleet<'_> {
         levels: impl Fn(usize) -> [Level; N],
     ) -> Plan {
         let battery = self.battery;
-        let (fall, rise, power) = (
-            battery.max_fall * self.count,
-            battery.max_rise * self.count,
-            battery.power * self.count,
-        );
+        let fall = battery.max_fall * self.count;
+        let rise = battery.max_rise * self.count;
+        let power = battery.power * self.count;
         self.solve(net.len(), with_values, |step, pieces| {
             let levels = levels(step);
             // Level k covers the changes of state from starts[k] to end(k).
@@ -68,7 +66,8 @@ impl Fleet<'_> {
                 };
             }
             let end = |k: usize| if k + 1 < N { starts[k + 1] } else { rise };
-            let (mut highest, mut lowest) = (i128::MIN, i128::MAX);
+            let mut highest = i128::MIN;
+            let mut lowest = i128::MAX;
             for (k, level) in levels.iter().enumerate() {
                 let length = end(k) - starts[k].max(0);
                 if length > 0 {
@@ -90,16 +89,15 @@ impl Fleet<'_> {
     /// Finds the cheapest plan. In each step plugged in, `offer` inserts pieces that span full discharge to full charge.
     pub(super) fn solve(self, steps: usize, with_values: bool, offer: impl Fn(usize, &mut Pieces)) -> Plan {
         let Self { battery, count } = self;
-        let (fall, rise, capacity) = (
-            battery.max_fall * count,
-            battery.max_rise * count,
-            battery.capacity * count,
-        );
+        let fall = battery.max_fall * count;
+        let rise = battery.max_rise * count;
+        let capacity = battery.capacity * count;
         let mut pieces = Pieces::new();
         let mut moves = vec![[0; 2]; steps];
         let mut cuts = Vec::with_capacity(if with_values { steps } else { 0 });
         // The state with only the committed pieces, and with all that remain too.
-        let (mut low, mut high) = (battery.initial * count, battery.initial * count);
+        let mut low = battery.initial * count;
+        let mut high = battery.initial * count;
         for step in 0..steps {
             let floor = match battery.status(step) {
                 Status::Plugged { floor } => {
@@ -111,11 +109,13 @@ impl Fleet<'_> {
                     floor * count
                 }
                 Status::Away { drain, .. } => {
-                    (low, high) = (low - drain * count, high - drain * count);
+                    low -= drain * count;
+                    high -= drain * count;
                     0
                 }
             };
-            let (mut committed, mut dropped) = (i128::MIN, i128::MAX);
+            let mut committed = i128::MIN;
+            let mut dropped = i128::MAX;
             while low < floor {
                 let piece = pieces
                     .take_cheapest(floor - low)

@@ -34,7 +34,9 @@ impl Battery {
         let efficiency = self.efficiency as f64 / ONE as f64;
         // The schedule's running total is within half a Wh of the plan. Each change of direction can move that much between charging
         // and discharging.
-        let (mut state, mut tolerance, mut direction) = (self.initial as f64, 0.5 / efficiency, 0);
+        let mut state = self.initial as f64;
+        let mut tolerance = 0.5 / efficiency;
+        let mut direction = 0;
         for (step, energy) in schedule.iter().map(|energy| i64::from(*energy)).enumerate() {
             if std::mem::replace(&mut direction, energy.signum()) != energy.signum() {
                 tolerance += 0.5 * (1.0 / efficiency - efficiency);

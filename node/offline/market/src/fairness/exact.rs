@@ -61,7 +61,8 @@ impl Game {
     fn add_narrow(&self, steps: &[usize], bits: usize, first: usize, rows: &mut [i128]) {
         let tables: Vec<(Vec<i32>, Vec<i32>)> =
             steps.iter().map(|step| self.net_loads(*step, bits)).collect();
-        let (mut gains, mut losses) = (vec![0; 1 << bits], vec![0; 1 << bits]);
+        let mut gains = vec![0; 1 << bits];
+        let mut losses = vec![0; 1 << bits];
         for (row, costs) in (first..).zip(rows.chunks_mut(1 << bits)) {
             for (step, (by_column, by_row)) in steps.iter().zip(&tables) {
                 let saving = self.savings[*step];
@@ -195,7 +196,8 @@ fn shapley_numerators(costs: &[i128], members: usize) -> Vec<i128> {
         weights[size] = weights[size - 1] * size as i128 / (members - size) as i128;
     }
     // A cost counts against everyone as the coalition joined. For its members that is undone, and it counts as the coalition formed.
-    let (mut numerators, mut joined) = (vec![0; members], 0);
+    let mut numerators = vec![0; members];
+    let mut joined = 0;
     for (coalition, cost) in costs.iter().enumerate().skip(1) {
         let size = coalition.count_ones() as usize;
         joined += cost * weights[size];

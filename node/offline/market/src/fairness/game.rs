@@ -72,7 +72,8 @@ impl Game {
     /// If tariffs differ where it matters or a limit is exceeded. The game is then unchanged.
     pub fn add_step(&mut self, net: &[i64], prices: impl Fn(usize) -> Prices) -> Result<(), Error> {
         self.check_length(net)?;
-        let (mut bound, mut energy) = (self.bound, 0);
+        let mut bound = self.bound;
+        let mut energy = 0;
         for (member, load) in net.iter().enumerate() {
             let own = prices(member);
             if i32::try_from(*load).is_err()
@@ -180,7 +181,8 @@ impl Game {
     }
 
     fn check_length(&self, values: &[i64]) -> Result<(), Error> {
-        let (expected, found) = (self.alone.len(), values.len());
+        let expected = self.alone.len();
+        let found = values.len();
         if expected == found {
             Ok(())
         } else {
@@ -219,7 +221,8 @@ fn saving(net: &[i64], prices: impl Fn(usize) -> Prices) -> Result<i64, Error> {
         return Ok(0);
     };
     let worth = |member: usize| worth(net[member], prices(member));
-    let (to_buyers, to_sellers) = (worth(buyer), worth(seller));
+    let to_buyers = worth(buyer);
+    let to_sellers = worth(seller);
     for (member, load) in net.iter().enumerate().filter(|(_, load)| **load != 0) {
         let (first, expected) = if *load > 0 {
             (buyer, to_buyers)

@@ -22,7 +22,8 @@ pub(super) struct Sides {
 
 impl Sides {
     pub(super) fn of(&(load, worth): &Entry) -> Self {
-        let (need, surplus) = (f64::from(load.max(0)), -f64::from(load.min(0)));
+        let need = f64::from(load.max(0));
+        let surplus = -f64::from(load.min(0));
         Self {
             need,
             need_worth: need * worth as f64,

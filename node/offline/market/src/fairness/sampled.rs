@@ -62,7 +62,8 @@ impl Game {
     /// Lets the members join one by one, and writes the costs of those who have joined and of the rest.
     fn walk(&self, order: &[usize], totals: &[i64], cuts: &mut [(i64, i64)]) {
         let mut nets = vec![0; totals.len()];
-        let (mut joined, mut rest) = (0, self.additive.iter().sum::<i128>());
+        let mut joined = 0;
+        let mut rest = self.additive.iter().sum::<i128>();
         let saved = prefix_savings(&self.pro_rata, order.iter().copied());
         let saved_by_rest = prefix_savings(&self.pro_rata, order.iter().rev().copied());
         for (count, (member, cut)) in (1..).zip(order.iter().zip(cuts)) {
@@ -124,7 +125,8 @@ impl Samples {
         let hash_of = |member: usize| {
             u128::from(splitmix64(2 * member as u64)) << 64 | u128::from(splitmix64(2 * member as u64 + 1))
         };
-        let (mut stable, mut better) = (Vec::new(), Vec::new());
+        let mut stable = Vec::new();
+        let mut better = Vec::new();
         let mut examine = |hash: u128, gain: i64, members: &[usize]| {
             if gain > tolerance {
                 better.push(hash);
@@ -139,7 +141,8 @@ impl Samples {
         let all_billed: i64 = bills.iter().sum();
         let all_hash = (0..bills.len()).fold(0, |hash, member| hash ^ hash_of(member));
         for (order, cuts) in self.each() {
-            let (mut hash, mut billed) = (0, 0);
+            let mut hash = 0;
+            let mut billed = 0;
             for (size, member) in (1..).zip(&order) {
                 hash ^= hash_of(*member);
                 billed += bills[*member];

@@ -115,9 +115,12 @@ impl Part {
     }
 
     fn in_layout(&self) -> String {
-        let literal = |key: &Key, value: &str| match key.takes_text() {
-            true => toml::Value::from(value).to_string(),
-            false => value.to_owned(),
+        let literal = |key: &Key, value: &str| {
+            if key.takes_text() {
+                toml::Value::from(value).to_string()
+            } else {
+                value.to_owned()
+            }
         };
         match self {
             Self::Words(words) => (*words).to_owned(),

@@ -145,7 +145,8 @@ pub(crate) fn span_of(epoch: i64) -> (i64, i64) {
 /// What an amount from `start` to `end` gives to each epoch. If it took longer than an epoch, each part is whole watt-hours; the parts
 /// add up to the amount, rounded once. Else they stay exact: others add to them.
 pub(crate) fn spread(start: i64, end: i64, amount: Energy) -> impl Iterator<Item = (i64, Energy)> {
-    let (first, last) = (epoch_of(start), epoch_of(end - 1).max(epoch_of(start)));
+    let first = epoch_of(start);
+    let last = epoch_of(end - 1).max(epoch_of(start));
     let is_long = end - start > EPOCH_SECONDS;
     let mut given = Energy(0);
     (first..=last).map(move |epoch| {

@@ -185,7 +185,8 @@ impl Simple {
         if !(1..=18).contains(&digits.len()) || !fast_path::is_enabled() {
             return Self::None;
         }
-        let (mut mantissa, mut scale) = (0_i64, 0);
+        let mut mantissa = 0_i64;
+        let mut scale = 0;
         for (at, byte) in digits.iter().enumerate() {
             if byte.is_ascii_digit() {
                 mantissa = mantissa * 10 + i64::from(byte - b'0');
@@ -239,7 +240,9 @@ impl Decimal {
             Some(rest) => (true, rest),
             None => (false, text.strip_prefix('+').unwrap_or(text)),
         };
-        let (mut mantissa, mut seen, mut scale) = (0_i128, 0_usize, None::<u32>);
+        let mut mantissa = 0_i128;
+        let mut seen = 0_usize;
+        let mut scale = None::<u32>;
         // Digits since the last mark that groups thousands: always three.
         let mut group = None::<u32>;
         for c in digits.chars() {
@@ -289,7 +292,8 @@ impl Decimal {
     /// The fast path of [`Self::times`]: both factors have 64 bits, and nothing is rounded.
     #[inline]
     fn times_exactly(self, unit: i128) -> Option<i128> {
-        let (mantissa, unit) = (i64::try_from(self.mantissa).ok()?, i64::try_from(unit).ok()?);
+        let mantissa = i64::try_from(self.mantissa).ok()?;
+        let unit = i64::try_from(unit).ok()?;
         let factor = match self.scale {
             _ if !fast_path::is_enabled() => return None,
             0 => unit,

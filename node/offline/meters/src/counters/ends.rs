@@ -99,7 +99,8 @@ impl CounterEnds {
             0..runs.len()
         };
         for run in runs.drain(merged.clone()) {
-            let (is_earlier, is_later) = (run.first() < new.first(), run.last() > new.last());
+            let is_earlier = run.first() < new.first();
+            let is_later = run.last() > new.last();
             if is_earlier {
                 new.head = run.head;
             }

@@ -165,7 +165,8 @@ impl Draft {
 
     /// Returns whether it has found a new point.
     fn read(&mut self, name: &str, input: &mut dyn Read) -> bool {
-        let (before, mut report) = (self.open_points(), Report::default());
+        let before = self.open_points();
+        let mut report = Report::default();
         let result = file::read_into(name, input, &self.trial, &mut |_| (), &mut report);
         // The other kinds of numbers add only points about time and counters. All else would be about a file that doesn't exist.
         let is_first = self.numbers == Numbers::Amounts;
@@ -233,7 +234,8 @@ impl Draft {
     }
 
     fn add_columns(&mut self, found: Vec<Outline>) {
-        let (options, is_listing) = (&self.given.options, self.lists_columns());
+        let options = &self.given.options;
+        let is_listing = self.lists_columns();
         let mut seen = BTreeSet::new();
         for mut new in found {
             if options.lists_values() && options.column(&new.name).is_none() {
@@ -326,7 +328,8 @@ impl Draft {
     /// Opens every column whose entry would be a guess, and lists all in the trial.
     fn list_columns(&mut self) {
         // Where nothing was decided, a meter's columns are clear only if each has a direction of its own.
-        let (mut flows, mut unclear) = (BTreeSet::new(), BTreeSet::new());
+        let mut flows = BTreeSet::new();
+        let mut unclear = BTreeSet::new();
         for one in &self.columns {
             if one
                 .entry
@@ -374,7 +377,10 @@ fn make_up(key: Key, numbers: Numbers, trial: &mut Layout) {
     let options = &mut trial.options;
     match key {
         Key::Flow => options.flow = Some(Flow::Drawn),
-        Key::Unit => (options.unit, trial.has_open_unit) = (Some(numbers.unit()), true),
+        Key::Unit => {
+            options.unit = Some(numbers.unit());
+            trial.has_open_unit = true;
+        }
         Key::Peak => options.peak_kw = Some("1".to_owned()),
         Key::Counter => options.counter = Some(numbers == Numbers::Readings),
         Key::Decimal => options.decimal = Some(DecimalMark::Point),

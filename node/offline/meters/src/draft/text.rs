@@ -55,7 +55,8 @@ impl Draft {
 
     /// All that a layout states, with the open points in place of what it says about them.
     fn lines(&self, layout: &Layout) -> Vec<String> {
-        let (layout, points) = (self.without_guesses(layout), self.points());
+        let layout = self.without_guesses(layout);
+        let points = self.points();
         let mut stated = BTreeMap::new();
         for (key, value) in layout.keys() {
             match value {
@@ -165,10 +166,8 @@ impl Draft {
     }
 
     fn entry(&self, column: &Outline) -> Value {
-        let (is_open, has_open_sign) = (
-            self.open_columns.contains(&column.name),
-            self.signs.contains(&column.name),
-        );
+        let is_open = self.open_columns.contains(&column.name);
+        let has_open_sign = self.signs.contains(&column.name);
         if !is_open && column.is_taken == Some(false) {
             return Value::try_from(settled(column)).expect("layouts have only TOML's types");
         }

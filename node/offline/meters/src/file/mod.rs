@@ -45,10 +45,12 @@ pub(crate) fn read(
     report.counter_ends.has_question = waiting.iter().any(|one| is_denied(one) || is_refused(one));
     if let Some(denied) = due.iter().copied().find(is_denied) {
         // No draft follows, since it would only repeat the question.
-        let (question, flag) = (denied.denial(), denied.advice.render(layout.syntax));
-        return Err(match denied.advice.has_setting() {
-            true => Error::Ask { question, flag },
-            false => Error::Unreadable(format!("{question}: use {flag}")),
+        let question = denied.denial();
+        let flag = denied.advice.render(layout.syntax);
+        return Err(if denied.advice.has_setting() {
+            Error::Ask { question, flag }
+        } else {
+            Error::Unreadable(format!("{question}: use {flag}"))
         });
     }
     if let Some(guess) = due.into_iter().find(is_refused) {

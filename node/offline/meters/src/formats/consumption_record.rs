@@ -121,8 +121,10 @@ impl Visitor for Record<'_, '_> {
 
 impl Record<'_, '_> {
     fn add(&mut self, line: u64) -> Result<(), Error> {
-        let (out, register) = (&mut *self.out, std::mem::take(&mut self.register));
-        let (code, unit_name) = (register.code.trim(), register.unit.to_ascii_lowercase());
+        let out = &mut *self.out;
+        let register = std::mem::take(&mut self.register);
+        let code = register.code.trim();
+        let unit_name = register.unit.to_ascii_lowercase();
         if self.is_gas || unit_name.contains("va") {
             out.report.skip(Reason::Known, code, "not active electric energy");
             return Ok(());

@@ -95,7 +95,8 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
     let mut stream: Option<Option<Stream>> = None;
     let mut day: Option<Day> = None;
     let mut meter = String::new();
-    let (mut needs_end, mut last) = (false, Row::default());
+    let mut needs_end = false;
+    let mut last = Row::default();
     while let Some(row) = rows.next()? {
         let kind = cell(&row, 0).trim_matches('\u{1a}');
         if kind.is_empty() && row.cells.iter().skip(1).all(|cell| cell.trim().is_empty()) {
@@ -119,7 +120,10 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
                     Advice::either(Key::Zone, "Australia/Perth", "Australia/Brisbane"),
                 ));
             }
-            ("100", _) => (needs_end, stream) = (true, None),
+            ("100", _) => {
+                needs_end = true;
+                stream = None;
+            }
             ("200", _) => {
                 if meter != cell(&row, 1) {
                     cell(&row, 1).clone_into(&mut meter);
@@ -176,7 +180,9 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
 }
 
 fn open(row: &Row, out: &mut Channels<'_>) -> Result<Option<Stream>, Error> {
-    let (meter, suffix, unit_name) = (cell(row, 1), cell(row, 4), cell(row, 7));
+    let meter = cell(row, 1);
+    let suffix = cell(row, 4);
+    let unit_name = cell(row, 7);
     let lower = unit_name.to_ascii_lowercase();
     let Some(unit) = unit(&lower) else {
         let is_other = lower.contains("va") || ["v", "kv", "a", "ka", "pf"].contains(&lower.as_str());
@@ -291,7 +297,8 @@ fn parse_day(row: &Row, step: i64, offset: i64) -> Result<Day, String> {
 }
 
 fn set_quality(day: &mut Day, row: &Row) -> Option<()> {
-    let (first, last): (usize, usize) = (cell(row, 1).parse().ok()?, cell(row, 2).parse().ok()?);
+    let first: usize = cell(row, 1).parse().ok()?;
+    let last: usize = cell(row, 2).parse().ok()?;
     let quality = Quality::of(cell(row, 3))?;
     day.qualities.get_mut(first.checked_sub(1)?..last)?.fill(quality);
     Some(())

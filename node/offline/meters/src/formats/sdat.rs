@@ -79,7 +79,8 @@ impl Visitor for Document<'_, '_> {
     }
 
     fn close(&mut self, element: &Element<'_>) -> Result<(), Error> {
-        let (series, text) = (&mut self.series, element.text.trim());
+        let series = &mut self.series;
+        let text = element.text.trim();
         match (element.parent(), element.name) {
             (_, "MeteringData") => {
                 let series = std::mem::take(series);
@@ -106,7 +107,8 @@ impl Visitor for Document<'_, '_> {
                 (Some(last), "Volume") => last.volume = Some(Decimal::plain(text)),
                 (Some(last), _) if [parent, name].contains(&"Condition") => {
                     // A measured value has no condition; 56 is an estimate.
-                    (last.estimated, last.is_temporary) = (true, text == TEMPORARY);
+                    last.estimated = true;
+                    last.is_temporary = text == TEMPORARY;
                 }
                 _ => {}
             },
@@ -142,7 +144,8 @@ impl Series {
 
 impl Document<'_, '_> {
     fn add(&mut self, series: &Series, line: u64) -> Result<(), Error> {
-        let (out, name) = (&mut *self.out, series.name());
+        let out = &mut *self.out;
+        let name = series.name();
         if self.is_cancellation {
             out.report.skip(
                 Reason::Known,

@@ -53,12 +53,12 @@ impl Heading {
             .iter()
             .filter_map(|word| quantity_of(word))
             .any(|other| other.flow() != flow);
-        let is_definite = match self.has_direction_word() {
-            true => self
-                .words
+        let is_definite = if self.has_direction_word() {
+            self.words
                 .iter()
-                .any(|word| Quantity::of_word(word).is_some() && !RELATIVE.contains(&word.as_str())),
-            false => words.last().is_some_and(|word| quantity_of(word).is_some()),
+                .any(|word| Quantity::of_word(word).is_some() && !RELATIVE.contains(&word.as_str()))
+        } else {
+            words.last().is_some_and(|word| quantity_of(word).is_some())
         };
         is_mixed || !is_definite
     }

@@ -100,7 +100,8 @@ impl Heading {
             .filter(|part| is_number(part))
             .collect();
         let meter = numbers.iter().copied().max_by_key(|part| part.len());
-        let (said, obis) = (spoken(text), Obis::of(text));
+        let said = spoken(text);
+        let obis = Obis::of(text);
         let has_watt_seconds = said.len() > 1 && said.last().is_some_and(|word| word == WATT_SECONDS);
         let mut label = String::new();
         for part in text.split([' ', '_', '(', ')', '[', ']']) {

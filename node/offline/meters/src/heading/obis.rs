@@ -64,8 +64,11 @@ fn number(word: &str) -> Option<Option<Quantity>> {
         .filter(|(medium, channel)| medium.parse::<u8>().is_ok() && channel.parse::<u8>().is_ok())
         .map(|(medium, _)| medium);
     let mut parts = number.split('*').next()?.split('.');
-    let (counted, kind, tariff) = (parts.next()?, parts.next()?, parts.next());
-    let (counted, kind): (u8, u8) = (counted.parse().ok()?, kind.parse().ok()?);
+    let counted = parts.next()?;
+    let kind = parts.next()?;
+    let tariff = parts.next();
+    let counted: u8 = counted.parse().ok()?;
+    let kind: u8 = kind.parse().ok()?;
     // Without its medium a number looks like a date; but no tariff has the two digits of a year.
     let is_number = parts.next().is_none()
         && match medium {

@@ -110,7 +110,8 @@ impl<'a> Rows<'a> {
         self.count += 1;
         limits::ROWS.check(self.count)?;
         if row.cells.iter().any(|cell| starts_with_digit(cell)) {
-            (self.text_rows, self.empty_rows) = (0, 0);
+            self.text_rows = 0;
+            self.empty_rows = 0;
         } else if row.is_empty() {
             self.empty_rows += 1;
             limits::EMPTY_ROWS.check(self.empty_rows)?;
@@ -134,7 +135,9 @@ impl<'a> Rows<'a> {
         if let Source::Csv(csv) = &mut self.source {
             csv.peeked = None;
         }
-        (self.count, self.text_rows, self.empty_rows) = (self.count + 1, 0, 0);
+        self.count += 1;
+        self.text_rows = 0;
+        self.empty_rows = 0;
     }
 }
 
@@ -242,7 +245,8 @@ impl Csv<'_> {
         row.cells.resize(width, String::new());
         decode_record(&self.record, self.letters, &mut row.cells);
         if is_read {
-            (row.line, row.sheet) = (self.line(), None);
+            row.line = self.line();
+            row.sheet = None;
         }
         Ok(is_read)
     }
@@ -315,7 +319,8 @@ fn separator(start: &[u8]) -> u8 {
     };
     // Commas divide all lines alike, and the mark doesn't: `BZN|AT`. The last line may be cut off.
     let is_text = |mark: u8| {
-        let (commas, whole) = (count(lines[0], b','), &lines[..lines.len() - 1]);
+        let commas = count(lines[0], b',');
+        let whole = &lines[..lines.len() - 1];
         commas > 0 && count(lines[0], mark) == 0 && whole.iter().all(|line| count(line, b',') == commas)
     };
     let most = |mark: &u8| {

@@ -53,8 +53,12 @@ impl<R: BufRead> Segments<R> {
 
     /// The next segment. Only the trailers may lack their terminator: any other segment has then been cut off.
     pub(crate) fn next(&mut self) -> Result<Option<Segment>, Error> {
-        let (mut elements, mut components, mut text) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut is_released, mut is_terminated, mut length) = (false, false, 0_u64);
+        let mut elements = Vec::new();
+        let mut components = Vec::new();
+        let mut text = Vec::new();
+        let mut is_released = false;
+        let mut is_terminated = false;
+        let mut length = 0_u64;
         let take = |text: &mut Vec<u8>| String::from_utf8_lossy(&std::mem::take(text)).into_owned();
         while let Some(byte) = self.bytes.next().transpose()? {
             length += 1;

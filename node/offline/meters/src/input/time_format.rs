@@ -122,7 +122,10 @@ impl Format {
 
             self.has_matched = true;
             match &mut row.cells[place.clone()] {
-                [first, second] => (*first, *second) = (date, time),
+                [first, second] => {
+                    *first = date;
+                    *second = time;
+                }
                 cells => {
                     cells.fill(String::new());
                     format!("{date} {time}").trim().clone_into(&mut cells[0]);
@@ -168,7 +171,8 @@ impl Format {
 
     /// A space in the format may stand for the border between two cells.
     fn find(&self, cells: &[String]) -> Vec<Range<usize>> {
-        let (mut places, mut start) = (Vec::new(), 0);
+        let mut places = Vec::new();
+        let mut start = 0;
         let widest = self.text.split_whitespace().count();
         while start < cells.len() {
             let is_time = |end: &usize| {
@@ -227,10 +231,8 @@ impl Format {
         if parsed.hour().is_none() {
             return has_date.then(|| [date, String::new()]);
         }
-        let (time, offset) = (
-            parsed.to_time().ok()?,
-            parsed.offset().map(|offset| offset.to_string()),
-        );
+        let time = parsed.to_time().ok()?;
+        let offset = parsed.offset().map(|offset| offset.to_string());
         Some([
             date,
             format!(

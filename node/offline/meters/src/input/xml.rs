@@ -89,7 +89,9 @@ pub(crate) fn read(input: &mut dyn Read, visitor: &mut dyn Visitor) -> Result<()
         line: 1,
     });
     reader.config_mut().expand_empty_elements = true;
-    let (mut buffer, mut text, mut path) = (Vec::new(), String::new(), Vec::<String>::new());
+    let mut buffer = Vec::new();
+    let mut text = String::new();
+    let mut path = Vec::<String>::new();
     let mut has_root = false;
     loop {
         buffer.clear();

@@ -211,9 +211,10 @@ impl<'a> Candidate<'a> {
                 .take_while(u8::is_ascii_digit)
                 .fold(1.0, |digit, _| digit / 10.0)
         };
-        match self.is_zero(column) {
-            true => 0.0,
-            false => self.cells(column).map(last_digit).fold(1.0, f64::min),
+        if self.is_zero(column) {
+            0.0
+        } else {
+            self.cells(column).map(last_digit).fold(1.0, f64::min)
         }
     }
 

@@ -43,7 +43,9 @@ pub(super) fn choose(
     let mut distinct = duplicate::remove(table, found, &all, step, notes)?;
     distinct.spares.extend(fallbacks);
     companion::remove(table, &mut distinct.series, notes);
-    let (mut pair, mut doubt, mut open) = ("", None, BTreeSet::new());
+    let mut pair = "";
+    let mut doubt = None;
+    let mut open = BTreeSet::new();
     if descriptors.register.is_some() {
         remove_idle_twins(table, &mut distinct.series, notes);
     }
@@ -54,7 +56,10 @@ pub(super) fn choose(
         if let Some(doubt) = choice.doubt.filter(|_| is_alone) {
             return Err(ask_for_flow(table, descriptors, doubt));
         }
-        (distinct.series, pair, doubt, open) = (choice.series, choice.pair, choice.doubt, choice.open);
+        distinct.series = choice.series;
+        pair = choice.pair;
+        doubt = choice.doubt;
+        open = choice.open;
         others.append(&mut choice.others);
     }
     let series = &mut distinct.series;
@@ -72,7 +77,8 @@ pub(super) fn choose(
                 Advice::choices(Key::Flow),
             )
         };
-        (one.flow, one.is_flow_stated) = (Some(table.user.flow.ok_or_else(question)?), true);
+        one.flow = Some(table.user.flow.ok_or_else(question)?);
+        one.is_flow_stated = true;
     }
     if table.options.meter.is_some() && series.iter().all(|one| one.meter == series[0].meter) {
         series
@@ -99,9 +105,10 @@ pub(super) fn choose(
         // Its heading names a direction that its meter lacks.
         let is_rival =
             |other: &Series| other.meter == one.meter && other.flow.is_none_or(|flow| Some(flow) == one.flow);
-        match one.quantity.is_some() && !series.iter().any(is_rival) {
-            true => series.push(one),
-            false => _ = open.insert(one.meter),
+        if one.quantity.is_some() && !series.iter().any(is_rival) {
+            series.push(one)
+        } else {
+            _ = open.insert(one.meter);
         }
     }
     Err(ask(
@@ -232,17 +239,18 @@ pub(super) fn ask_for_units(
     } else {
         table.name(unknown.column)
     };
-    Err(match table.headings[unknown.column].is("pload") {
-        true => Error::ask(
+    Err(if table.headings[unknown.column].is("pload") {
+        Error::ask(
             Key::Peak,
             format!("line {}: {name} is a share of a peak", table.line),
             Advice::choices(Key::Peak),
-        ),
-        false => Error::ask(
+        )
+    } else {
+        Error::ask(
             Key::Unit,
             format!("line {}: {name} has no unit", table.line),
             Advice::choices(Key::Unit),
-        ),
+        )
     })
 }
 

@@ -52,8 +52,10 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
 
 /// Why `one` adds nothing to `of`, which has the same meter, quantity and unit.
 fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -> Option<(Reason, String)> {
-    let (heading, other) = (&table.headings[one.column], &table.headings[of.column]);
-    let (own, theirs) = (table.numbers(one.column), table.numbers(of.column));
+    let heading = &table.headings[one.column];
+    let other = &table.headings[of.column];
+    let own = table.numbers(one.column);
+    let theirs = table.numbers(of.column);
     let both = own
         .iter()
         .zip(&theirs)

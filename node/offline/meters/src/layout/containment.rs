@@ -168,7 +168,8 @@ impl Containment {
         let mut has_counter = false;
         for term in &mut self.taken {
             if counters.of_column(term.column) == Some(true) {
-                (term.form, has_counter) = (Form::Counter, true);
+                term.form = Form::Counter;
+                has_counter = true;
             }
         }
         if self.relation == Relation::Balance {
@@ -256,7 +257,8 @@ impl Containment {
 
 /// Whether a counter ever stands still between two sampled rows that both have an amount.
 fn lags(table: &Candidate<'_>, counter: &Series, amounts: &Series) -> bool {
-    let (readings, amounts) = (table.numbers(counter.column), table.numbers(amounts.column));
+    let readings = table.numbers(counter.column);
+    let amounts = table.numbers(amounts.column);
     readings
         .windows(2)
         .zip(amounts.windows(2))

@@ -133,7 +133,8 @@ impl Evidence<'_, '_> {
                 let is_wanted = |row: &[String]| {
                     RowType::cells(descriptors, row).eq(RowType::cells(descriptors, row_type))
                 };
-                let (heading, of_row) = (&table.headings[one.column], Heading::read(&register));
+                let heading = &table.headings[one.column];
+                let of_row = Heading::read(&register);
                 let hint = match (stated(one), heading.obis_form.or(of_row.obis_form)) {
                     _ if one.is_power() && one.unit_column.is_none()
                         || is_power
@@ -168,23 +169,24 @@ impl Evidence<'_, '_> {
                 (true, Some(_)) => Point::Other,
             };
             if !matches!(hint, Hint::Settled(_) | Hint::Word) && (is_counter || self.has_moments()) {
-                match is_counter {
-                    true => notes.decide(
+                if is_counter {
+                    notes.decide(
                         Assumption::inferred(
                             point,
                             "the numbers are counter readings",
                             Advice::set(Key::Counter, false),
                         )
                         .because(reason),
-                    ),
-                    false => notes.decide(
+                    )
+                } else {
+                    notes.decide(
                         Assumption::inferred(
                             point,
                             "the numbers are amounts per interval, not counter readings",
                             Advice::set(Key::Counter, true),
                         )
                         .because(reason),
-                    ),
+                    )
                 }
             } else if reason == Reason::Guessed {
                 notes.decide(Assumption::guess(

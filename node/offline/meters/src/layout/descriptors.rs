@@ -113,11 +113,13 @@ pub(super) fn describing(columns: &[usize], value: usize, values: &[usize]) -> O
         [only] => return Some(*only),
         [first, .., last] => values.first().is_some_and(|value| first < value) && values.last() > Some(last),
     };
-    match is_before {
-        true => columns[..columns.partition_point(|column| *column < value)].last(),
-        false => columns.get(columns.partition_point(|column| *column <= value)),
-    }
-    .copied()
+
+    let column = if is_before {
+        columns[..columns.partition_point(|column| *column < value)].last()
+    } else {
+        columns.get(columns.partition_point(|column| *column <= value))
+    };
+    column.copied()
 }
 
 /// Whether a column of directions has too many different numbers for those of energy.
@@ -182,9 +184,12 @@ fn is_kind(table: &Candidate<'_>, column: usize) -> bool {
     }
     let kinds: Vec<Heading> = texts.iter().map(|text| Heading::read(text)).collect();
     let is_named = table.headings[column].is_kind();
-    let is_other = |kind: &Heading| match is_named {
-        true => kind.other_kind().is_some(),
-        false => kind.is_other_medium() && kind.word_count() <= 2,
+    let is_other = |kind: &Heading| {
+        if is_named {
+            kind.other_kind().is_some()
+        } else {
+            kind.is_other_medium() && kind.word_count() <= 2
+        }
     };
     let is_telling = |kind: &Heading| kind.has_direction_word() || kind.is_electricity() || kind.is_derived();
     let has_direction =

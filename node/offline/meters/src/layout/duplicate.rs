@@ -200,10 +200,8 @@ impl Comparison<'_, '_> {
     /// If the sample shows that `power` is the mean power of `energy`, the ratio of their units: 0.001 for W beside kWh.
     fn unit_ratio(&self, power: &Series, energy: &Series) -> Option<f64> {
         let digit = self.table.resolution(energy.column);
-        let (own, other) = (
-            self.table.numbers(power.column),
-            self.table.numbers(energy.column),
-        );
+        let own = self.table.numbers(power.column);
+        let other = self.table.numbers(energy.column);
         let pairs = || own.iter().zip(&other).filter_map(|(own, other)| own.zip(*other));
         [1.0, 1e-3, 1e3].into_iter().find(|ratio: &f64| {
             let factor = 3_600.0 / self.step as f64 / ratio;
@@ -374,7 +372,8 @@ impl Comparison<'_, '_> {
         for one in self.series.clone() {
             let is_summed = |other: &&Series| {
                 let slack = 2.0 * table.resolution(one.column);
-                let (sums, parts) = (head(one.column), head(other.column));
+                let sums = head(one.column);
+                let parts = head(other.column);
                 let rows: Vec<usize> = (0..sums.len()).filter(|row| sums[*row].is_some()).collect();
                 let is_sparse = rows.windows(2).all(|pair| pair[1] - pair[0] > 1);
                 let sum = |rows: std::ops::Range<usize>| parts[rows].iter().flatten().sum::<f64>();

@@ -256,11 +256,9 @@ impl Stamps {
     fn infer(&self, table: &Candidate<'_>) -> Option<IntervalLabel> {
         let times = || self.shown.iter().flatten();
         let of_day = |time: &i64| time.rem_euclid(DAY);
-        let (first, earliest, latest) = (
-            of_day(times().next()?),
-            of_day(times().min()?),
-            of_day(times().max()?),
-        );
+        let first = of_day(times().next()?);
+        let earliest = of_day(times().min()?);
+        let latest = of_day(times().max()?);
         let ends_at_midnight = latest == 0 || !table.sample.is_complete;
         // Programs that write UTC mostly name starts, and their files begin at any time.
         let is_from_program = self.is_utc && !locale::is_european(table);
@@ -332,10 +330,8 @@ pub(super) fn hours(
         .any(|heading| heading.zone() == Some("Europe/Madrid"));
     // A file begins with a day.
     let first = rows.first().map(|(_, hour)| *hour);
-    let (said, ends_day) = (
-        stated_label(table, hour),
-        rows.iter().any(|(_, hour)| *hour > 23) || descriptors(23, 0),
-    );
+    let said = stated_label(table, hour);
+    let ends_day = rows.iter().any(|(_, hour)| *hour > 23) || descriptors(23, 0);
     let (names, reason) = match said {
         _ if ends_day => (IntervalLabel::End, Reason::Proved),
         Some(said) => (said, Reason::Known),

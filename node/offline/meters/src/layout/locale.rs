@@ -121,7 +121,8 @@ pub(super) fn order(
     if table.options.dates.is_some() {
         return Ok(table.options.dates);
     }
-    let (mut either, mut proved) = (None, None);
+    let mut either = None;
+    let mut proved = None;
     for cell in table.cells(column) {
         let Some(written) = ParsedTime::parse(cell, None) else {
             continue;

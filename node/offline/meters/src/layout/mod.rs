@@ -97,7 +97,8 @@ impl Sample {
 
     /// Completes the rows that have a time, and drops the others.
     fn fill(&mut self, mut fill: Fill) {
-        let (mut at, head) = (0, self.head);
+        let mut at = 0;
+        let head = self.head;
         self.rows.retain_mut(|row| {
             at += 1;
             match fill.complete(row) {
@@ -237,9 +238,10 @@ impl Layout {
         let found = Self::detect(header, sample, title, given, outlines);
         let is_described = || {
             let is_listed = |name: &String| name.trim().is_empty() || given.options.column(name).is_some();
-            match given.is_saved() {
-                true => given.table(&header.cells).is_some(),
-                false => known::find(&header.cells).is_some() || header.cells.iter().all(is_listed),
+            if given.is_saved() {
+                given.table(&header.cells).is_some()
+            } else {
+                known::find(&header.cells).is_some() || header.cells.iter().all(is_listed)
             }
         };
         if given.is_strict() && matches!(found, Ok(Detected::Table(_)) | Err(_)) && !is_described() {
@@ -255,7 +257,8 @@ impl Layout {
         given: &saved::Layout,
         outlines: &mut Vec<Outline>,
     ) -> Result<Detected, Error> {
-        let (saved, is_series) = (given.table(&header.cells), given.series_period.is_some());
+        let saved = given.table(&header.cells);
+        let is_series = given.series_period.is_some();
         let prices = is_series.then(|| known::find_prices(&header.cells)).flatten();
         let known = prices.or_else(|| known::find(&header.cells));
         let user = saved.map_or(Cow::Borrowed(&given.options), |saved| {
@@ -271,7 +274,8 @@ impl Layout {
             known,
             given,
         );
-        (table.saved, table.is_series) = (saved, is_series);
+        table.saved = saved;
+        table.is_series = is_series;
         let stated_mark = given
             .options
             .decimal

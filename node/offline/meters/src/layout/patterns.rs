@@ -24,7 +24,8 @@ fn split<'a>(table: &Candidate<'_>, heading: &'a str) -> Option<(&'a str, Headin
         .strip_prefix("*_")
         .filter(|suffix| !suffix.contains('*'))?;
     let name = heading.rsplitn(suffix.split('_').count() + 1, '_').last()?;
-    let (own, rest) = (Heading::read(name), Heading::read(suffix));
+    let own = Heading::read(name);
+    let rest = Heading::read(suffix);
     let is_tariff = own.is_part() && own.subject().is_empty();
     (!name.is_empty() && !is_tariff && rest.flow().is_some()).then_some((name, rest))
 }

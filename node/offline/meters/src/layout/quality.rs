@@ -45,9 +45,10 @@ impl Flags {
     /// Makes placeholders count as estimates, unless they are what the column has for ordinary values.
     fn with_placeholders(self, table: &Candidate<'_>, column: usize) -> Self {
         let is_measured = |cell: &str| cell.is_empty() || self.is_estimate(cell) == Some(false);
-        match !matches!(self, Self::Listed(_)) && raw_cells(table, column).any(is_measured) {
-            true => Self::OrPlaceholder(Box::new(self)),
-            false => self,
+        if !matches!(self, Self::Listed(_)) && raw_cells(table, column).any(is_measured) {
+            Self::OrPlaceholder(Box::new(self))
+        } else {
+            self
         }
     }
 

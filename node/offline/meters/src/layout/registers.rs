@@ -159,9 +159,10 @@ impl Registers {
     }
 
     fn quantity_of(&self, heading: &Heading) -> Option<Quantity> {
-        match heading.is_ambiguous() && self.is_delivery_drawn {
-            true => Some(Quantity::Imported),
-            false => heading.quantity(),
+        if heading.is_ambiguous() && self.is_delivery_drawn {
+            Some(Quantity::Imported)
+        } else {
+            heading.quantity()
         }
     }
 

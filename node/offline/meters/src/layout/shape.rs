@@ -31,7 +31,8 @@ impl Trend {
             self.falls += usize::from(number < self.last);
             self.largest_rise = self.largest_rise.max(number - self.last);
         }
-        (self.count, self.last) = (self.count + 1, number);
+        self.count += 1;
+        self.last = number;
     }
 
     /// Whether more than a quarter of its steps fall. A counter does so once, when it is replaced.

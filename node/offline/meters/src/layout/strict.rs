@@ -33,7 +33,8 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
     if matches!(layout.when, TimeColumns::Day { .. }) {
         return saved;
     }
-    let (times, descriptors) = (layout.when.columns(), &layout.descriptors);
+    let times = layout.when.columns();
+    let descriptors = &layout.descriptors;
     let series: BTreeMap<usize, &Series> = layout.series.iter().map(|one| (one.column, one)).collect();
     let mut by_name = BTreeMap::<&String, Vec<usize>>::new();
     for (column, name) in table.names.iter().enumerate() {
@@ -81,10 +82,8 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
 }
 
 fn values(table: &Candidate<'_>, layout: &Layout, title: &Title, one: &Series) -> Values {
-    let (heading, listed) = (
-        &table.headings[one.column],
-        table.listed(one.column).cloned().unwrap_or_default(),
-    );
+    let heading = &table.headings[one.column];
+    let listed = table.listed(one.column).cloned().unwrap_or_default();
     let has_titled_flow =
         title.flow_above(one.column).is_some() || heading.flow().is_none() && title.label.is_some();
     let has_own_meter = title.meter_above(one.column).is_none() && table.options.meter.is_none();
@@ -102,7 +101,8 @@ pub(super) fn check(table: &Candidate<'_>, layout: &Layout) -> Result<(), Error>
     let refuse = |how: String| Err(changed(table.line, &how));
     let times = layout.when.columns();
     let is_unexpected = |column: &usize| {
-        let (name, heading) = (&table.names[*column], &table.headings[*column]);
+        let name = &table.names[*column];
+        let heading = &table.headings[*column];
         let should_be_empty = match table.saved {
             Some(saved) => saved.unused.contains(name) || name.is_empty() || heading.may_be_energy(),
             None => name.is_empty() || table.options.lists_values() && heading.may_be_energy(),

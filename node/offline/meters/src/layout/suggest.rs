@@ -107,9 +107,10 @@ pub(super) fn registers(meanings: &BTreeMap<String, Option<&str>>) -> Advice {
 
 fn option<'a>(key: &str, entries: impl Iterator<Item = (&'a str, &'a str)> + Clone, help: &str) -> Advice {
     let open = quoted(OPEN);
-    let comment = match entries.clone().any(|(_, role)| role == open) {
-        true => format!(" # replace each {open} with {help}"),
-        false => String::new(),
+    let comment = if entries.clone().any(|(_, role)| role == open) {
+        format!(" # replace each {open} with {help}")
+    } else {
+        String::new()
     };
     let entries: Vec<String> = entries
         .map(|(name, role)| format!("{} = {role}", quoted(name)))

@@ -112,7 +112,8 @@ impl Tally {
         let (own, theirs) = self.readings.split_at_mut(check.omitted.len());
         let omitted = Side::read(&check.omitted, own, hours, &number);
         let taken = Side::read(&check.taken, theirs, hours, &number);
-        let (energy, amount) = (omitted.energy.unwrap_or(0.0), taken.energy.unwrap_or(0.0));
+        let energy = omitted.energy.unwrap_or(0.0);
+        let amount = taken.energy.unwrap_or(0.0);
         let is_outage = energy == 0.0 && check.omitted[0].form == Form::Counter && !omitted.has_restarted;
         let is_unknown = taken.has_restarted
             || taken.lacks_reading
@@ -160,7 +161,8 @@ impl Tally {
                 }
             }
             _ => {
-                (self.window.rows, self.window.taken) = (rows + 1, between + amount);
+                self.window.rows = rows + 1;
+                self.window.taken = between + amount;
                 return;
             }
         }
@@ -183,7 +185,8 @@ impl Tally {
                 Side::read(&terms[drawn..], second, hours, number),
             ]
         };
-        let (grid, house) = (pair(&check.omitted, own), pair(&check.taken, theirs));
+        let grid = pair(&check.omitted, own);
+        let house = pair(&check.taken, theirs);
         if grid.iter().chain(&house).any(|side| side.lacks_reading) {
             // The next reading of that counter would cover more rows than the others'.
             return self.readings.fill(0.0);

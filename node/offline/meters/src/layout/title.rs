@@ -69,19 +69,22 @@ impl Title {
     #[expect(clippy::option_option, reason = "such a workbook may have other sheets too")]
     pub(crate) fn begin_sheet(&mut self, name: &str, house: Option<Option<String>>) {
         let heading = Heading::read(name);
-        (self.label, self.is_other_medium) = (None, false);
+        self.label = None;
+        self.is_other_medium = false;
         self.columns.clear();
         self.sheet_is_other = heading.is_other_medium().then_some(Exclusion::OtherMedium.text());
         if let Some(house) = house {
             let is_sum = heading.is_total().then_some("sum of the other sheets");
             self.sheet_is_other = self.sheet_is_other.or(is_sum);
-            (self.is_house, self.meter) = (house.is_some(), house);
+            self.is_house = house.is_some();
+            self.meter = house;
         }
         self.record("sheet", name);
     }
 
     pub(crate) fn end_table(&mut self) {
-        (self.is_stale, self.is_other_medium) = (true, false);
+        self.is_stale = true;
+        self.is_other_medium = false;
         self.step = None;
     }
 
@@ -100,7 +103,8 @@ impl Title {
 
     pub(crate) fn name_column(&mut self, column: usize, meter: &str) {
         let above = self.columns.entry(column).or_default();
-        (above.meter, above.is_total) = (Some(meter.to_owned()), Heading::read(meter).is_total());
+        above.meter = Some(meter.to_owned());
+        above.is_total = Heading::read(meter).is_total();
     }
 
     pub(super) fn unit_above(&self, column: usize) -> Option<Unit> {
@@ -192,7 +196,9 @@ impl Title {
     }
 
     fn record(&mut self, heading: &str, cell: &str) {
-        let (is_alone, heading, cell) = (heading.is_empty(), Heading::read(heading), clean(cell));
+        let is_alone = heading.is_empty();
+        let heading = Heading::read(heading);
+        let cell = clean(cell);
         let words = words(&cell);
         let has_number = cell.contains(|c: char| c.is_ascii_digit());
         let is_about_times = is_alone
@@ -216,22 +222,25 @@ impl Title {
             self.is_other_medium = medium.is_other_medium() && medium.word_count() <= 2
                 || self.is_other_medium && !medium.is_electricity();
         } else if is_alone && Heading::read(&cell).is_other_medium() {
-            match words.iter().any(|word| COMPANY.contains(&word.as_str())) {
-                true => self.medium_in_name = Some(cell.clone()),
-                false => self.doubt = Some(cell.clone()),
+            if words.iter().any(|word| COMPANY.contains(&word.as_str())) {
+                self.medium_in_name = Some(cell.clone());
+            } else {
+                self.doubt = Some(cell.clone());
             }
         }
         if is_meter {
-            (self.meter, self.is_house) = (Some(cell), false);
+            self.meter = Some(cell);
+            self.is_house = false;
         } else if let Some(unit) = words.first().and_then(|word| unit(word)).or(watt_seconds(&cell)) {
             self.unit = Some(unit);
         } else if is_alone {
             // `Strom - Wirkenergie (kWh)`, but not `Roof of 9.9 kW`.
             let last = words.last().and_then(|word| unit(word)).filter(|_| !has_number);
             self.unit = last.or(self.unit);
-        } else if let Some(flow) = match heading.is_register() {
-            true => Heading::read(&cell).flow(),
-            false => flow_of_title(&cell),
+        } else if let Some(flow) = if heading.is_register() {
+            Heading::read(&cell).flow()
+        } else {
+            flow_of_title(&cell)
         } {
             self.label = Some((cell, Some(flow)));
         }
@@ -259,7 +268,8 @@ impl Title {
         if heading.is_unit() && units.iter().any(Option::is_some) {
             for ((column, cell), unit) in others.iter().zip(units) {
                 let above = self.columns.entry(*column).or_default();
-                (above.unit, above.is_measurement) = (unit, measurement::is_unit(cell));
+                above.unit = unit;
+                above.is_measurement = measurement::is_unit(cell);
             }
             return true;
         }

@@ -167,7 +167,8 @@ impl<'a> Collector<'a> {
         estimated: bool,
         line: u64,
     ) -> Result<(), Conflict> {
-        let (own, epoch) = (&mut self.series[series], epoch_of(start));
+        let own = &mut self.series[series];
+        let epoch = epoch_of(start);
         // The fast path: a new quarter-hour takes the place of the only open one.
         if (start, end) == span_of(epoch)
             && let Some(open) = &mut own.sole
@@ -217,7 +218,8 @@ impl<'a> Collector<'a> {
             return Ok(());
         }
         let series = &mut self.series[number];
-        let (first, last) = (epoch_of(start), epoch_of(end - 1).max(epoch_of(start)));
+        let first = epoch_of(start);
+        let last = epoch_of(end - 1).max(epoch_of(start));
         let overlaps = start < series.last.1 && end > series.last.0;
         let known = (first..=last).find(|epoch| series.seen.has(*epoch));
         // This spares rows in order a search through their whole day.
@@ -240,9 +242,10 @@ impl<'a> Collector<'a> {
             epoch < first || epoch > last
         });
         // A long reading is rounded as a whole, so that its quarter-hours add up to it.
-        let amount = match end - start > EPOCH_SECONDS {
-            true => Energy::watt_hours(self.rounding.whole(series.meter_number, start, amount)),
-            false => amount,
+        let amount = if end - start > EPOCH_SECONDS {
+            Energy::watt_hours(self.rounding.whole(series.meter_number, start, amount))
+        } else {
+            amount
         };
         let estimated = estimated || end - start > LONGEST_MEASURED;
         // No energy in a day is no energy in any of its quarter-hours.
@@ -421,8 +424,10 @@ impl Series {
         totals.drawn |= drawn > 0;
         totals.fed_in |= drawn < 0;
         let value = &mut self.value;
-        (value.epoch, value.drawn) = (open.epoch.unsigned_abs(), drawn);
-        (value.estimated, value.line) = (open.estimated, open.line);
+        value.epoch = open.epoch.unsigned_abs();
+        value.drawn = drawn;
+        value.estimated = open.estimated;
+        value.line = open.line;
         sink(value);
     }
 }

@@ -289,7 +289,8 @@ impl Clock {
 
     /// `11 June 10:00–13:00`
     fn span(&self, epochs: &Range<u64>) -> String {
-        let (start, end) = (self.at(epochs.start), self.at(epochs.end));
+        let start = self.at(epochs.start);
+        let end = self.at(epochs.end);
         let from = start.strftime("%-d %B %H:%M");
         if start.year() != end.year() {
             format!("{} – {}", self.moment(epochs.start), self.moment(epochs.end))

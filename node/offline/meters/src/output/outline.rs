@@ -87,7 +87,8 @@ impl Total {
     }
 
     pub(crate) fn describe(&self) -> String {
-        let ((least, most), [positive, negative]) = (self.range.unwrap_or_default(), self.sums);
+        let (least, most) = self.range.unwrap_or_default();
+        let [positive, negative] = self.sums;
         let range = format!("numbers from {least} to {most}");
         let figure = match (self.watt_hours(), self.energy(negative)) {
             (Some(energy), _) if self.is_counter && least < 0.0 => {
@@ -96,17 +97,19 @@ impl Total {
             (Some(energy), _) if self.is_counter => format!("{} as a counter", kilowatt_hours(energy)),
             (Some(energy), Some(below)) if least < 0.0 => {
                 let [above, below] = [energy - below, -below].map(kilowatt_hours);
-                match most > 0.0 {
-                    true => format!("{above} and {below}, in {range}"),
-                    false => format!("{below}, in {range}"),
+                if most > 0.0 {
+                    format!("{above} and {below}, in {range}")
+                } else {
+                    format!("{below}, in {range}")
                 }
             }
             (Some(energy), _) => kilowatt_hours(energy),
             (None, _) => format!("{range} that add up to {:.3}", positive - negative),
         };
-        match self.is_partial {
-            true => format!("{figure} in the first {} rows", self.count),
-            false => figure,
+        if self.is_partial {
+            format!("{figure} in the first {} rows", self.count)
+        } else {
+            figure
         }
     }
 }

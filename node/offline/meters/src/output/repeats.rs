@@ -67,7 +67,8 @@ impl Repeats {
                 if quarter.epoch != epoch {
                     (epoch, day, empty) = place(quarter.epoch);
                 }
-                let (recent, watt_hours) = (&mut self.series[*series], quarter.energy.lossy());
+                let recent = &mut self.series[*series];
+                let watt_hours = quarter.energy.lossy();
                 recent.remember(day, Entry { watt_hours, ..empty });
                 stored += 1;
                 if stored > MOST {
@@ -155,9 +156,10 @@ impl Recent {
             return self.current.take().map_or(0, |(_, entries)| entries.len());
         }
         let distance = |block: Option<(&i64, _)>| block.map(|(day, _)| day.abs_diff(today));
-        let block = match distance(self.blocks.first_key_value()) >= distance(self.blocks.last_key_value()) {
-            true => self.blocks.pop_first(),
-            false => self.blocks.pop_last(),
+        let block = if distance(self.blocks.first_key_value()) >= distance(self.blocks.last_key_value()) {
+            self.blocks.pop_first()
+        } else {
+            self.blocks.pop_last()
         };
         block.map_or(0, |(_, entries)| entries.len())
     }
@@ -189,7 +191,9 @@ impl Recent {
 
     /// The number, the seconds and the watt-hours of the readings that start within a span.
     fn within(&self, (start, end): (i64, i64)) -> (usize, i64, f64) {
-        let (mut count, mut seconds, mut sum) = (0, 0, 0.0);
+        let mut count = 0;
+        let mut seconds = 0;
+        let mut sum = 0.0;
         for block in start.div_euclid(BLOCK)..=end.div_euclid(BLOCK) {
             let is_within =
                 |entry: &&Entry| (start..end).contains(&(block * BLOCK + i64::from(entry.offset)));

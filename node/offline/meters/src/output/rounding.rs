@@ -36,7 +36,8 @@ impl Rounding {
 
     /// Sets the time zone at whose midnight the carry restarts.
     pub(crate) fn use_zone(&mut self, zone: TimeZone) {
-        (self.zone, self.day) = (zone, 0..0);
+        self.zone = zone;
+        self.day = 0..0;
     }
 
     /// Rounds an amount of a meter that begins at `start`.

@@ -107,7 +107,8 @@ impl fmt::Display for Summary {
                 } else {
                     "%-d %b %Y"
                 };
-                let (from, to) = (first.strftime(from), last.strftime("%-d %b %Y"));
+                let from = first.strftime(from);
+                let to = last.strftime("%-d %b %Y");
                 if first.date() == last.date() {
                     write!(f, ", {to}")?;
                 } else {

@@ -116,7 +116,8 @@ impl Channels {
 
     #[inline(never)]
     fn place(&mut self, value: &Value) -> usize {
-        let (meter, label) = (Arc::clone(&value.meter), Arc::clone(&value.label));
+        let meter = Arc::clone(&value.meter);
+        let label = Arc::clone(&value.label);
         let entry = self.places.entry((Arc::clone(&meter), Arc::clone(&label)));
         *entry.or_insert_with(|| {
             self.seen.push(Seen {
@@ -156,7 +157,8 @@ impl Channels {
                 .collect();
             let flows: Vec<Option<Flow>> = places.iter().map(|place| channels[*place].flow).collect();
             for place in places {
-                let (channel, seen) = (&mut channels[*place], &self.seen[*place]);
+                let channel = &mut channels[*place];
+                let seen = &self.seen[*place];
                 let is_alone = flows
                     .iter()
                     .filter(|flow| **flow == channel.flow)

@@ -34,7 +34,8 @@ impl Amount<'_> {
 
     /// Whether this new amount describes some of the energy of a known one, so that it could confirm or replace it.
     pub fn overlaps(&self, known: &Amount) -> bool {
-        let (own, other) = (self.channel, known.channel);
+        let own = self.channel;
+        let other = known.channel;
         let is_opposed = !own.is_net
             && self
                 .flow()
@@ -145,14 +146,14 @@ fn compare_across_labels(known: &[Amount], new: &[Amount], flow: Flow, compariso
     };
     let already: i64 = own.iter().map(|amount| booked(amount)).sum();
     let nonzero = rivals.iter().filter(|place| known[**place].drawn != 0).count();
-    let tolerance = match own.iter().any(|amount| amount.channel.is_rounded) {
-        true => own
-            .iter()
+    let tolerance = if own.iter().any(|amount| amount.channel.is_rounded) {
+        own.iter()
             .filter(|amount| amount.drawn != 0)
             .count()
             .max(nonzero)
-            .max(1) as u64,
-        false => 0,
+            .max(1) as u64
+    } else {
+        0
     };
     let agree = |one: i64, other: i64| one.abs_diff(other) <= tolerance;
 
@@ -163,9 +164,10 @@ fn compare_across_labels(known: &[Amount], new: &[Amount], flow: Flow, compariso
     } else if already != 0 && own.iter().all(|amount| amount.drawn == 0 || booked(amount) != 0) {
         // Both were there side by side. That is a duplicate if they are equal, and otherwise presumably intended.
         let is_copy = |place: &usize| known[*place].drawn == 0 || agree(known[*place].drawn, already);
-        match nonzero > 0 && (agree(sum(&rivals), already) || rivals.iter().all(is_copy)) {
-            true => (Some(Verdict::Correction), Fate::Replaced),
-            false => (None, Fate::Kept),
+        if nonzero > 0 && (agree(sum(&rivals), already) || rivals.iter().all(is_copy)) {
+            (Some(Verdict::Correction), Fate::Replaced)
+        } else {
+            (None, Fate::Kept)
         }
     } else if own.len() == 1 && first.channel.is_partial && total.abs() < sum(&rivals).abs() {
         // One register can't correct the total that contains it.

@@ -14,11 +14,12 @@ pub struct Standing {
 impl Standing {
     /// Why it counts rather than `other`, as the end of a sentence about several values.
     pub fn outranks(self, other: Self) -> Option<&'static str> {
-        match self.estimated == other.estimated {
-            false => other.estimated.then_some(", because they are measured"),
-            true => (1..self.issued)
+        if self.estimated == other.estimated {
+            (1..self.issued)
                 .contains(&other.issued)
-                .then_some(", because they were issued later"),
+                .then_some(", because they were issued later")
+        } else {
+            other.estimated.then_some(", because they are measured")
         }
     }
 }
@@ -45,8 +46,9 @@ pub fn successors(known: &[Amount], new: &[Amount], comparison: &Comparison, pla
     // One tariff register's 0 says nothing about the total.
     let is_telling =
         |own: &usize| amount.drawn == 0 || new[*own].drawn != 0 || new[*own].has_label_of(amount);
-    match rivals.iter().any(is_telling) && !comparison.fates.contains(&(place, Fate::Kept)) {
-        true => rivals,
-        false => Vec::new(),
+    if rivals.iter().any(is_telling) && !comparison.fates.contains(&(place, Fate::Kept)) {
+        rivals
+    } else {
+        Vec::new()
     }
 }

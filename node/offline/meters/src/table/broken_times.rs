@@ -41,7 +41,8 @@ pub(super) fn stamp_below(row: &Row, next: &Row, rows: &mut Lookahead<'_>) -> Re
         cells.any(|cell| ParsedTime::parse(cell, None).is_some_and(|time| time.date.is_some()))
     };
     let first = cell(next, column);
-    let (mut count, mut has_time) = (0, false);
+    let mut count = 0;
+    let mut has_time = false;
     rows.scan(|below| {
         if below.sheet.is_some() || below.is_empty() {
             return below.sheet.is_none();

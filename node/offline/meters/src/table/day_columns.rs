@@ -47,7 +47,9 @@ pub(super) fn unfold(heading: &Row, rows: &mut Lookahead<'_>, report: &mut Repor
     }
     let dates: Vec<_> = heading.cells.iter().map(|cell| split_date(cell)).collect();
     // Days stay in the file's order, since their own order may be in doubt.
-    let (mut days, mut labels, mut columns) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut days = Vec::new();
+    let mut labels = Vec::new();
+    let mut columns = BTreeMap::new();
     for (column, (date, label)) in dates
         .iter()
         .enumerate()
@@ -109,9 +111,12 @@ pub(super) fn unfold(heading: &Row, rows: &mut Lookahead<'_>, report: &mut Repor
     if is_number(&body[0].cells[0]) && !corner.is_hour() && !corner.is_period() {
         times[0].insert_str(0, "Hour ");
     }
-    let name = |label: &&String| match Heading::read(label).label.is_empty() {
-        true => format!("Value {label}"),
-        false => (*label).clone(),
+    let name = |label: &&String| {
+        if Heading::read(label).label.is_empty() {
+            format!("Value {label}")
+        } else {
+            (*label).clone()
+        }
     };
     put_back(heading.line, "Date", &times, labels.iter().map(name).collect());
     Ok(true)

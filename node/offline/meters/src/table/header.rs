@@ -82,7 +82,8 @@ pub(super) fn substitute(row: &Row, next: &Row, given: &Layout) -> Option<Result
     } else if !is_listed && (numbers > 1 || options.unit.is_none() || options.flow.is_none()) {
         // Ids are long, flags are short, and neither changes often.
         let likeliest = numeric.clone().rev().max_by_key(|column| {
-            let (own, below) = (cell(row, *column), cell(next, *column));
+            let own = cell(row, *column);
+            let below = cell(next, *column);
             let has_fraction = own.contains([',', '.']);
             (
                 has_fraction || own.len() < 8,
@@ -180,9 +181,10 @@ impl Header<'_> {
         let is_described = |row: &Row| options.fits(&row.cells) || known::find(&row.cells).is_some();
         let described = std::iter::once(self.last.clone()).chain(upper).find(is_described);
         let heading = described.unwrap_or_else(|| {
-            let heading = match has_units {
-                true => self.names(&values).map(with_units),
-                false => self.above_sums(&values).cloned(),
+            let heading = if has_units {
+                self.names(&values).map(with_units)
+            } else {
+                self.above_sums(&values).cloned()
             };
             self.with_directions(heading.unwrap_or_else(|| self.last.clone()), &values)
         });
@@ -198,10 +200,8 @@ impl Header<'_> {
                 .rposition(|cell| is_filled(cell))
                 .map_or(0, |last| last + 1)
         };
-        let (named, used) = (
-            width(&heading.cells),
-            self.sample.rows.iter().map(|row| width(row)).max().unwrap_or(0),
-        );
+        let named = width(&heading.cells);
+        let used = self.sample.rows.iter().map(|row| width(row)).max().unwrap_or(0);
         if named < used {
             let first_time = heading
                 .cells
@@ -362,9 +362,10 @@ impl Header<'_> {
     fn join(&self, upper: &Row, lower: &Row, values: &[usize]) -> Row {
         let spread = spread(upper, self.stamp);
         let cells = (0..upper.cells.len().max(lower.cells.len())).map(|column| {
-            let name = match values.contains(&column) && !cell(lower, column).is_empty() {
-                true => spread(column),
-                false => cell(upper, column),
+            let name = if values.contains(&column) && !cell(lower, column).is_empty() {
+                spread(column)
+            } else {
+                cell(upper, column)
             };
             format!("{name} {}", cell(lower, column)).trim().to_owned()
         });

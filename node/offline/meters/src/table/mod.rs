@@ -176,7 +176,8 @@ impl Reader<'_, '_, '_> {
             .begin_sheet(name, self.has_houses.then(|| sheet_meters::house(name)));
         self.above.clear();
         self.run = 0;
-        (self.sheet, self.last) = (Some(name.to_owned()), None);
+        self.sheet = Some(name.to_owned());
+        self.last = None;
         Ok(())
     }
 
@@ -217,7 +218,8 @@ impl Reader<'_, '_, '_> {
         {
             return Ok(());
         }
-        let (mut stamp, mut below) = (None, None);
+        let mut stamp = None;
+        let mut below = None;
         let is_near_top = self.tables.is_empty() && self.run < MOST_ABOVE;
         rows.scan(|next| {
             below = next.sheet.is_none().then(|| next.clone());
@@ -343,7 +345,8 @@ impl Reader<'_, '_, '_> {
             .any(|cell| Heading::read(cell).may_be_energy());
         // `Period; 1 June` in a title looks like a short table.
         let may_be_title = !has_energy && sample.rows.len() < 8 && self.stamp.is_none();
-        let (mut layouts, mut skipped) = (Vec::new(), None);
+        let mut layouts = Vec::new();
+        let mut skipped = None;
         for columns in side_by_side(&heading.cells) {
             let own = Row {
                 cells: part(&heading.cells, &columns).to_vec(),

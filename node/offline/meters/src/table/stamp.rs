@@ -117,7 +117,8 @@ pub(super) fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -
             length
         }
     };
-    let (exact, by_clock) = (whole(exact), whole(by_clock));
+    let exact = whole(exact);
+    let by_clock = whole(by_clock);
     Some(match (exact, by_clock) {
         // A day has 23 or 25 hours when clocks change.
         (1.., 3_601..) if layout.step > 3_600 => exact,

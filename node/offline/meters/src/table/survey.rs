@@ -78,7 +78,8 @@ fn kinds(cell: &str) -> u8 {
 pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> Result<Sample, Error> {
     let mut sample = Sample::default();
     let mut columns: Vec<Seen> = Vec::new();
-    let (mut cells, mut last) = (0, Vec::new());
+    let mut cells = 0;
+    let mut last = Vec::new();
     sample.is_complete = rows.scan(|row| {
         if row.sheet.is_some() {
             return false;

@@ -369,7 +369,8 @@ fn merge(
     overruled: &Overruled,
     count: &mut impl FnMut(u64, i64),
 ) -> Result<(), Conflict> {
-    let (mut known, mut all) = (Vec::new(), Vec::new());
+    let mut known = Vec::new();
+    let mut all = Vec::new();
     for (index, epoch) in (0..PAGE).zip(pages[0].0 * PAGE as u64..) {
         all.clear();
         let present = pages.iter().filter(|(.., page)| page[index] != MISSING);
@@ -378,7 +379,8 @@ fn merge(
             let (replaced, added) = overlay(&mut known, new, overruled);
             for loser in &replaced {
                 let winner = added.first().unwrap_or(&new[0]);
-                let (earlier, later) = (&loser.source.origin, &winner.source.origin);
+                let earlier = &loser.source.origin;
+                let later = &winner.source.origin;
                 // The names under one wildcard say nothing about which file is right. A later entry may.
                 let lost = amounts(std::slice::from_ref(loser))[0];
                 let is_decided = all
@@ -422,7 +424,8 @@ fn overlay<'a>(
                 .any(|new| is_reverse(&new.source.channel, &one.source.channel))
         })
         .collect();
-    let (before, after) = (amounts(&rivals), amounts(new));
+    let before = amounts(&rivals);
+    let after = amounts(new);
     let yields = precedence::yielding(&before, &after, |place, own| {
         rivals[place].standing.outranks(new[own].standing).is_some()
     });
@@ -444,7 +447,8 @@ fn overlay<'a>(
             .zip(&comparison.verdicts)
             .filter_map(move |(one, verdict)| (*verdict == wanted).then_some(*one))
     };
-    let (mut replaced, corrections): (_, Vec<Held>) = (Vec::new(), with(Verdict::Correction).collect());
+    let mut replaced = Vec::new();
+    let corrections: Vec<Held> = with(Verdict::Correction).collect();
     for (place, mut one) in rivals.into_iter().enumerate() {
         if comparison.fates.contains(&(place, Fate::Replaced))
             || corrections

@@ -88,7 +88,8 @@ impl CommunityError {
 
     /// Prefixes the variant's name and drops the line, which refers to generated text.
     pub(crate) fn within(mut self, variant: &str) -> Self {
-        (self.line, self.key) = (None, Box::default());
+        self.line = None;
+        self.key = Box::default();
         self.message = format!("{variant}: {}", self.message);
         self
     }
@@ -128,14 +129,16 @@ pub(crate) fn abbreviate(ids: &[&str], most: usize) -> String {
 /// Returns where the value of a dotted key begins, or else the innermost table or list on the way to it.
 fn position(text: &str, key: &str) -> Option<usize> {
     let file = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
-    let (mut value, mut start) = (&file, None);
+    let mut value = &file;
+    let mut start = None;
     for part in key.split('.') {
         let inner = match part.parse::<usize>() {
             Ok(index) => value.get(index),
             Err(_) => value.get(part),
         };
         let Some(inner) = inner else { break };
-        (value, start) = (inner.get_ref(), Some(inner.span().start));
+        value = inner.get_ref();
+        start = Some(inner.span().start);
     }
     start
 }

@@ -115,7 +115,8 @@ pub(crate) fn check_span(epochs: &Range<u64>, members: usize, clock: &Clock) -> 
     } else {
         return Ok(());
     };
-    let (from, to) = (clock.moment(epochs.start), clock.moment(epochs.end));
+    let from = clock.moment(epochs.start);
+    let to = clock.moment(epochs.end);
     let message =
         format!("the values cover {from} to {to}: {limit}. Correct a wrong date, or leave files out");
     Err(CommunityError::about("files", message))

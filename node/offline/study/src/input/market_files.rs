@@ -109,11 +109,12 @@ impl Orders {
             if epochs.contains(&row.epoch) {
                 rows.push((row.epoch, row.line, order));
             }
-            match rows.len() > room {
-                true => Err(format!(
+            if rows.len() > room {
+                Err(format!(
                     "a study takes at most {MAX_ORDERS} orders; study a shorter period"
-                )),
-                false => Ok(()),
+                ))
+            } else {
+                Ok(())
             }
         })?;
         if rows.is_empty() {
@@ -157,7 +158,8 @@ impl Orders {
 
     fn check_membership(&self, path: &Path, community: &Model, timeline: &Timeline) -> Result<(), Error> {
         for (epoch, line, order) in &self.rows {
-            let (member, date) = (order.member as usize, timeline.day(*epoch).date);
+            let member = order.member as usize;
+            let date = timeline.day(*epoch).date;
             if order.energy > 0 && !community.member[member].terms.period.contains(date) {
                 let name = &community.member[member].name;
                 let reason =
@@ -186,7 +188,8 @@ impl Orders {
 
 impl Forecasts {
     fn read(path: &Path, community: &Model, epochs: &Range<u64>, room: usize) -> Result<Self, Error> {
-        let (members, clock) = (community.member.len(), Clock::of(community.time_zone.as_deref()));
+        let members = community.member.len();
+        let clock = Clock::of(community.time_zone.as_deref());
         let count = members.saturating_mul(epochs.clone().count());
         if count > room {
             let reason =
@@ -197,7 +200,8 @@ impl Forecasts {
             let time = clock.moment(epochs.start + (index / members) as u64);
             format!("{} at {time}", community.member[index % members].name)
         };
-        let (mut net, mut last) = (vec![MISSING; count], 1);
+        let mut net = vec![MISSING; count];
+        let mut last = 1;
         rows::read(path, community, ["net_wh"], |row| {
             let value = row.cells[0].watt_hours(-2_000_000_000, 2_000_000_000)?;
             last = row.line;

@@ -68,15 +68,19 @@ impl MeterTable {
         let mut layout = meters::Layout::from_toml(layout)
             .map_err(|error| CommunityError::new(format!("layout: {}", error.message())))?;
         layout.options.usual_zone = time_zone.map(str::to_owned);
-        let (here, clock, mut paths) = (Path::new(""), Clock::of(time_zone), Vec::new());
+        let here = Path::new("");
+        let clock = Clock::of(time_zone);
+        let mut paths = Vec::new();
         for pattern in patterns {
-            match pattern.is_file() {
-                true => paths.push(pattern.clone()),
-                false => paths.extend(sources::expand_glob(here, pattern)?),
+            if pattern.is_file() {
+                paths.push(pattern.clone())
+            } else {
+                paths.extend(sources::expand_glob(here, pattern)?)
             }
         }
         let names = meter_values::names(paths.iter().map(PathBuf::as_path), here);
-        let (mut files, mut readings) = (MeterValues::default(), Deduplicator::default());
+        let mut files = MeterValues::default();
+        let mut readings = Deduplicator::default();
         let mut covered = Coverage::default();
         let layout = Arc::new(layout);
         let paths = Vec::from_iter(paths.into_iter().map(|path| (path, Arc::clone(&layout))));
@@ -89,7 +93,8 @@ impl MeterTable {
         }
         let period = covered.time();
         limits::check_span(&period, covered.meters().count(), &clock)?;
-        let (mut table, mut missing) = (Self::default(), std::mem::take(&mut files.missing));
+        let mut table = Self::default();
+        let mut missing = std::mem::take(&mut files.missing);
         for id in covered.meters() {
             let step = |epoch: u64| (epoch - period.start) as usize;
             let mut rows = vec![Some([0, 0]); step(period.end)];
@@ -144,7 +149,8 @@ impl MeterTable {
             community.assign_meters(extent, |member, id| self.unknown_meter(&member.name, id))?;
         let period = &assignment.epochs;
         let mut unassigned: BTreeSet<&str> = by_meter.keys().copied().collect();
-        let (mut columns, mut missing) = (Vec::new(), Vec::new());
+        let mut columns = Vec::new();
+        let mut missing = Vec::new();
         for (MemberModel { name, .. }, meters) in community.member.iter().zip(&assignment.meters) {
             let mut flows = vec![(0_u32, 0_u32); (period.end - period.start) as usize];
             for (id, epochs) in meters {
@@ -266,9 +272,11 @@ fn gaps(
     period: &Range<u64>,
     clock: &Clock,
 ) -> Result<Vec<Range<u64>>, CommunityError> {
-    let (mut gaps, mut next) = (Vec::<Range<u64>>::new(), period.start);
+    let mut gaps = Vec::<Range<u64>>::new();
+    let mut next = period.start;
     // The latest rows that each follow a gap, and all rows.
-    let (mut isolated, mut count) = (0, 0);
+    let mut isolated = 0;
+    let mut count = 0;
     let too_coarse = |epoch: u64| {
         invalid(format!(
             "the rows of {id} up to {} are more than a quarter-hour apart; divide longer intervals into quarter-hours",
@@ -293,7 +301,8 @@ fn gaps(
         if isolated == 24 {
             return Err(too_coarse(epoch));
         }
-        (next, count) = (epoch + 1, count + 1);
+        next = epoch + 1;
+        count += 1;
     }
     if count > 1 && isolated == count {
         return Err(too_coarse(next - 1));

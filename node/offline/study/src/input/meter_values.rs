@@ -96,7 +96,8 @@ impl MeterValues {
         let mut wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
         wanted.extend(served.keys().map(String::as_str));
         let mut values = Self::default();
-        let (mut paths, mut entries) = (Vec::new(), Vec::new());
+        let mut paths = Vec::new();
+        let mut entries = Vec::new();
         for (entry, files) in community.files.iter().enumerate() {
             let layout = Arc::new(community.layout_of(files, folder)?);
             paths.extend(
@@ -108,7 +109,8 @@ impl MeterValues {
         }
         (values.sources).add_meter_files(folder, paths.iter().map(|(path, _)| path));
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
-        let (mut readings, mut covered) = (Deduplicator::default(), Coverage::default());
+        let mut readings = Deduplicator::default();
+        let mut covered = Coverage::default();
         let files = values.read_files((&paths, &names), Some(&wanted), &mut covered)?;
         for (index, file) in files.into_iter().enumerate() {
             readings.add_file(file, index, entries[index]);
@@ -118,7 +120,8 @@ impl MeterValues {
             |meter| readings.epochs(meter),
             |member, meter| unknown_meter(member, meter, &ids, &wanted),
         )?;
-        (values.first, values.end) = (assignment.epochs.start, assignment.epochs.end);
+        values.first = assignment.epochs.start;
+        values.end = assignment.epochs.end;
         for load in community.flexible_loads() {
             if readings.epochs(&load.meter).is_none() {
                 return Err(
@@ -304,7 +307,8 @@ impl MeterValues {
             paths.iter().map(|(path, layout)| (path.as_path(), &**layout)),
         ));
         let read = |index: usize, seams: Option<Seams>| {
-            let (path, mut layout) = (&paths[index].0, (*paths[index].1).clone());
+            let path = &paths[index].0;
+            let mut layout = (*paths[index].1).clone();
             layout.syntax = meters::Syntax::Layout;
             match seams {
                 Some(seams) => layout.counters.begin_second_pass(seams),
@@ -312,7 +316,8 @@ impl MeterValues {
                 // A pipe can't be read twice.
                 None => {}
             }
-            let (mut part, mut covered) = (Self::default(), Coverage::default());
+            let mut part = Self::default();
+            let mut covered = Coverage::default();
             let file = part.read_file((path, &names[index]), &layout, wanted, &mut covered);
             file.map(|(file, ends)| ((file, covered, part), ends))
         };
@@ -451,7 +456,8 @@ impl MeterValues {
 /// Adds up each member's meters.
 fn columns(assignment: &Assignment, mut readings: Deduplicator) -> Result<Vec<Column>, Conflict> {
     // A meter can be drained only once, so the values of those that change hands are kept.
-    let (mut seen, mut kept) = (BTreeSet::new(), BTreeMap::<&String, Vec<(u64, i64)>>::new());
+    let mut seen = BTreeSet::new();
+    let mut kept = BTreeMap::<&String, Vec<(u64, i64)>>::new();
     for (meter, _) in assignment.meters.iter().flatten() {
         if !seen.insert(meter) {
             let values = kept.entry(meter).or_default();
@@ -506,21 +512,21 @@ fn unknown_meter(
 
 pub(super) fn conflict_error(found: &Conflict, names: &[String], clock: &Clock) -> CommunityError {
     let [one, other] = found.files.map(|index| &names[index]);
-    let [first, second] = match found.values.iter().any(|value| *value > 0) {
-        true => found.values,
-        false => found.values.map(i64::abs),
+    let [first, second] = if found.values.iter().any(|value| *value > 0) {
+        found.values
+    } else {
+        found.values.map(i64::abs)
     };
     let is_named_after = |name: &String| {
         Path::new(name)
             .file_stem()
             .is_some_and(|stem| *stem == *found.meter)
     };
-    let remedy = match is_named_after(one) && is_named_after(other) {
-        true => {
-            "The meter is named after the files. If they are for different meters, list each in `files` with layout = { meter = \"…\" }; \
+    let remedy = if is_named_after(one) && is_named_after(other) {
+        "The meter is named after the files. If they are for different meters, list each in `files` with layout = { meter = \"…\" }; \
                  otherwise leave the wrong one out"
-        }
-        false => "Add the right file as the last entry of `files`, or remove the other",
+    } else {
+        "Add the right file as the last entry of `files`, or remove the other"
     };
     let message = format!(
         "{one} and {other} differ: for meter {} at {}, one has {first} Wh, the other {second}. {remedy}",

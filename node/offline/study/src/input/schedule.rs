@@ -76,7 +76,8 @@ fn read(
     epochs: &Range<u64>,
     earlier: usize,
 ) -> Result<BTreeMap<String, Rows>, Error> {
-    let (clock, steps) = (Clock::of(community.time_zone.as_deref()), epochs.clone().count());
+    let clock = Clock::of(community.time_zone.as_deref());
+    let steps = epochs.clone().count();
     let name = |member: u32| &community.member[member as usize].name;
     let mut members = BTreeMap::<u32, Rows>::new();
     rows::read(path, community, ["energy_wh"], |row| {

@@ -47,7 +47,8 @@ impl Sources {
     /// Records the terms, and starts hashing the other files that the variants name. Both replace those of an earlier study of the
     /// same meter values.
     pub(crate) fn add_terms(&mut self, text: &str, folder: &Path, files: BTreeSet<(&'static str, PathBuf)>) {
-        (self.terms, self.terms_file) = (Some(text.to_owned()), None);
+        self.terms = Some(text.to_owned());
+        self.terms_file = None;
         let files = files.into_iter().flat_map(|(kind, path)| {
             let matches = (kind == "series")
                 .then(|| series_paths(folder, &path))
@@ -113,8 +114,9 @@ pub(crate) fn expand_glob(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Er
 /// Returns the files of a series. A path without `*` is taken literally.
 pub(super) fn series_paths(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {
     let literal = folder.join(path);
-    match path.to_string_lossy().contains('*') && !literal.exists() {
-        true => expand_glob(folder, path),
-        false => Ok(vec![literal]),
+    if path.to_string_lossy().contains('*') && !literal.exists() {
+        expand_glob(folder, path)
+    } else {
+        Ok(vec![literal])
     }
 }

@@ -94,7 +94,8 @@ struct Charges {
 
 impl Charges {
     fn on(date: Date, tariff: &TariffBlock) -> Self {
-        let (mut vat, mut fees) = (tariff.vat, [tariff.monthly, tariff.monthly_community]);
+        let mut vat = tariff.vat;
+        let mut fees = [tariff.monthly, tariff.monthly_community];
         let mut vat_community = tariff.vat_community;
         for at in tariff.at.iter().filter(|at| at.times.includes_day(date)) {
             vat_community = at.vat_community.or(vat_community);
@@ -144,7 +145,9 @@ impl Schedule {
             // Only `grid_community` can be absent, and defaults to `grid`.
             rates.map(|rate| rate.or(rates[2]).unwrap_or_default())
         };
-        let (mut slots, mut days, mut kinds) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let mut slots = Vec::new();
+        let mut days = Vec::new();
+        let mut kinds = BTreeMap::new();
         for day in &timeline.days {
             let entries = (0..timed.len()).filter(|entry| tariff.at[*entry].times.includes_day(day.date));
             days.push(
@@ -212,7 +215,8 @@ impl PriceTable {
     ) -> Result<Self, CommunityError> {
         let tariffs = &community.tariffs;
         let curve = |rate: &Rate<Price>| Curve::new(rate, |price| price.0, values);
-        let (mut agreements, mut shared) = (Vec::new(), Vec::new());
+        let mut agreements = Vec::new();
+        let mut shared = Vec::new();
         for ppa in &community.ppa {
             let timed = ppa
                 .prices
@@ -277,7 +281,8 @@ impl PriceTable {
 
     /// Returns a tariff's prices in an epoch of the timeline.
     pub(crate) fn of_tariff(&self, tariff: usize, epoch: u64) -> Prices {
-        let (tariff, (day, quarter)) = (&self.tariffs[tariff], self.timeline.moment(epoch));
+        let tariff = &self.tariffs[tariff];
+        let (day, quarter) = self.timeline.moment(epoch);
         let net = tariff.slots[tariff.days[day] + quarter].map(|curve| tariff.curves[curve].at(epoch));
         Prices::new(net, tariff.charges[day].gross.0)
     }

@@ -36,7 +36,8 @@ impl Timeline {
     pub(crate) fn new(zone: Option<&str>, epochs: Range<u64>) -> Result<Self, CommunityError> {
         zone.map(self::zone).transpose()?;
         let clock = Clock::of(zone);
-        let (mut days, mut moments) = (Vec::<LocalDay>::new(), Vec::new());
+        let mut days = Vec::<LocalDay>::new();
+        let mut moments = Vec::new();
         for epoch in epochs.clone() {
             let now = clock.at(epoch);
             let date = now.date();
@@ -72,7 +73,8 @@ impl Timeline {
     /// Splits the epochs into at most `count` parts of similar length, without splitting an hour.
     pub(crate) fn split(&self, count: usize) -> Vec<Range<u64>> {
         let length = self.moments.len().div_ceil(count).max(1) as u64;
-        let (mut parts, mut start) = (Vec::new(), self.epochs.start);
+        let mut parts = Vec::new();
+        let mut start = self.epochs.start;
         while start < self.epochs.end {
             let last = (start + length - 1..self.epochs.end).find(|epoch| self.ends_hour(*epoch));
             let end = last.map_or(self.epochs.end, |last| last + 1);

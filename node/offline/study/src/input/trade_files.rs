@@ -40,11 +40,12 @@ impl TradeCount {
             }
         }
         self.0 += 1;
-        match self.0 > MAX_TRADES {
-            true => Err(format!(
+        if self.0 > MAX_TRADES {
+            Err(format!(
                 "all variants together take at most {MAX_TRADES} trades; study a shorter period"
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }

@@ -92,7 +92,8 @@ fn expand(
     if described.has_trades() || !described.batteries.is_empty() {
         files.push((AS_AGREED.to_owned(), file.clone()));
     }
-    let (blocks, mut only_reordered) = (blocks(text), BTreeSet::new());
+    let blocks = blocks(text);
+    let mut only_reordered = BTreeSet::new();
     for (index, mut change) in changes.into_iter().enumerate() {
         let block = || blocks.get(index).cloned().unwrap_or(0..text.len());
         let invalid = |error: CommunityError| error.located(text, block());

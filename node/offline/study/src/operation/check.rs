@@ -42,16 +42,17 @@ fn only_in_studies(word: &str, key: &str, remedy: &str) -> Result<(), CommunityE
 }
 
 pub(super) fn no_sweep(text: &str) -> Result<(), CommunityError> {
-    match text
+    if text
         .parse::<toml::Table>()
         .is_ok_and(|file| file.contains_key("sweep"))
     {
-        true => only_in_studies(
+        only_in_studies(
             "sweep",
             "sweep",
             "write the values that you chose into the terms, and remove it",
-        ),
-        false => Ok(()),
+        )
+    } else {
+        Ok(())
     }
 }
 
@@ -122,11 +123,12 @@ pub(super) fn no_hypotheticals(community: &Model) -> Result<(), CommunityError> 
         let remedy = "its price is known only when the study ends. Choose a price or another rule, such as \"mid-market\"";
         return only_in_studies(pooled.name(), "sharing.price", remedy);
     }
-    match community.has_trades() {
-        true => Ok(()),
-        false => Err(CommunityError::new(
+    if community.has_trades() {
+        Ok(())
+    } else {
+        Err(CommunityError::new(
             "the members don't trade, so there is nothing to operate; add [sharing] or a [[ppa]], or choose a variant that has one",
-        )),
+        ))
     }
 }
 
@@ -158,7 +160,8 @@ pub(super) fn time_zone(community: &Model) -> Result<(String, TimeZone), Communi
 pub(super) fn iban(text: Option<&str>, key: &str) -> Result<Option<String>, CommunityError> {
     let Some(text) = text else { return Ok(None) };
     let compact = text.replace(char::is_whitespace, "").to_ascii_uppercase();
-    let (country, found) = (compact.get(..2).unwrap_or_default(), compact.chars().count());
+    let country = compact.get(..2).unwrap_or_default();
+    let found = compact.chars().count();
     let known = IBAN_LENGTHS
         .iter()
         .find(|(_, countries)| countries.split(' ').any(|one| one == country));
@@ -175,19 +178,22 @@ pub(super) fn iban(text: Option<&str>, key: &str) -> Result<Option<String>, Comm
             && matches!(digits[..4], [10..=35, 10..=35, 0..=9, 0..=9])
             && digits[4..].iter().chain(&digits[..4]).fold(0, append) == 1
     });
-    match is_valid {
-        true => Ok(Some(text.to_owned())),
-        false => Err(CommunityError::about(
+    if is_valid {
+        Ok(Some(text.to_owned()))
+    } else {
+        Err(CommunityError::about(
             text,
             format!("{text:?} is not a valid IBAN; check it for typing errors"),
         )
-        .at(key)),
+        .at(key))
     }
 }
 
 /// Describes what is valid, but may not be meant.
 pub(super) fn warnings(community: &Model, terms: &billing::Terms) -> Vec<String> {
-    let (mut named, mut absent, mut unmetered) = (Vec::new(), Vec::new(), Vec::new());
+    let mut named = Vec::new();
+    let mut absent = Vec::new();
+    let mut unmetered = Vec::new();
     for (member, billed) in community.member.iter().zip(&terms.members) {
         // A name that is the meter's id is no person's.
         if member.contact.id.is_none() && billed.meters.iter().all(|meter| meter.id != billed.id) {

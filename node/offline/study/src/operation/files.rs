@@ -17,7 +17,9 @@ const LONGEST_SERIES: u64 = 100 * 366 * 96;
 impl Operation {
     /// Reads the series that the terms use, as far as their files go. A quarter-hour without a row has no price.
     pub fn series(&self) -> Result<SeriesSet, Error> {
-        let (used, start, mut all) = (self.terms.series_names(), self.terms.start, SeriesSet::new());
+        let used = self.terms.series_names();
+        let start = self.terms.start;
+        let mut all = SeriesSet::new();
         let wanted = start..start + LONGEST_SERIES;
         for block in self
             .community

@@ -52,7 +52,8 @@ impl Ids {
             &mut BTreeSet::new(),
             "`id` in [operation]",
         );
-        let (mut members, mut taken) = (Vec::new(), BTreeSet::new());
+        let mut members = Vec::new();
+        let mut taken = BTreeSet::new();
         for (index, member) in community.member.iter().enumerate() {
             let id = claim(
                 member.contact.id.as_ref().unwrap_or(&member.name),
@@ -70,7 +71,8 @@ impl Ids {
 }
 
 fn agreements(community: &Model, members: &[String]) -> Result<Vec<String>, CommunityError> {
-    let (mut ids, mut taken) = (Vec::new(), BTreeSet::new());
+    let mut ids = Vec::new();
+    let mut taken = BTreeSet::new();
     for (index, ppa) in community.ppa.iter().enumerate() {
         if let Some(name) = &ppa.name {
             let id = claim(name, &mut taken, "this agreement's `name`");
@@ -79,7 +81,8 @@ fn agreements(community: &Model, members: &[String]) -> Result<Vec<String>, Comm
         }
         let [seller, buyer] =
             [&ppa.seller, &ppa.buyer].map(|name| &members[community.member_index(name).expect("checked")]);
-        let (mut id, mut number) = (format!("{seller} to {buyer}"), 1);
+        let mut id = format!("{seller} to {buyer}");
+        let mut number = 1;
         while !taken.insert(id.clone()) {
             number += 1;
             id = format!("{seller} to {buyer} {number}");

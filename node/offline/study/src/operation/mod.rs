@@ -118,7 +118,8 @@ impl Operation {
         let text = &source.text;
         check::no_sweep(text)?;
         let all = variant::read(text)?;
-        let (baseline, variants) = (&all[0], &all[1..]);
+        let baseline = &all[0];
+        let variants = &all[1..];
         let written = baseline
             .community
             .operation

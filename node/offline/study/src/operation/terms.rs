@@ -88,7 +88,8 @@ impl<'a> Resolver<'a> {
     }
 
     fn members(&self, ids: &[String]) -> Vec<billing::Member> {
-        let (community, mut all) = (self.community, Vec::new());
+        let community = self.community;
+        let mut all = Vec::new();
         for ((member, meters), id) in community.member.iter().zip(community.meters()).zip(ids) {
             let span = self.span(member.terms.period);
             let meters = meters.iter().map(|meter| {

@@ -108,7 +108,8 @@ impl Assessment<'_> {
 
     /// Returns the number of rows in `member_quarters`, if the community asks for that table.
     pub fn member_quarters_rows(&self) -> Option<u64> {
-        let (variants, values) = (&self.study.variants, &self.study.values);
+        let variants = &self.study.variants;
+        let values = &self.study.values;
         let community = &variants[0].0.community;
         let rows = (variants.len() * community.member.len()) as u64 * (values.end - values.first);
         community.model.results.member_quarters.then_some(rows)

@@ -21,7 +21,8 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
     let results =
         variants.filter_map(|((variant, _), details)| Some((&variant.name, details.lines.as_ref()?)));
     let mut parts = results.flat_map(|(variant, results)| {
-        let (count, epochs) = (results.lines.len(), &epochs);
+        let count = results.lines.len();
+        let epochs = &epochs;
         let starts = (0..count).step_by(length);
         starts.map(move |first| part(variant, results, first..count.min(first + length), epochs))
     });
@@ -29,7 +30,9 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
 }
 
 fn part(variant: &str, results: &LineResults, lines: Range<usize>, epochs: &Range<u64>) -> Columns {
-    let (mut names, mut times, mut flows) = (Vec::new(), Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut times = Vec::new();
+    let mut flows = Vec::new();
     for line in lines {
         times.extend(epochs.clone().map(u64::cast_signed));
         flows.extend(results.flows_of(line));

@@ -161,7 +161,8 @@ impl Certified {
 /// each), then for each member and epoch the watt-hours used and produced (4 bytes each), and then for each served meter,
 /// by id, and each epoch the watt-hours drawn (4 bytes), all little-endian.
 pub(crate) fn meter_values_digest(study: &Study) -> String {
-    let (mut hasher, mut bytes) = (Hasher::default(), Vec::new());
+    let mut hasher = Hasher::default();
+    let mut bytes = Vec::new();
     hasher.add(&study.values.first.to_le_bytes());
     hasher.add(&study.values.end.to_le_bytes());
     for member in 0..study.variants[0].0.community.member.len() {

@@ -27,7 +27,8 @@ pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
 pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
     let described = &study.variants[0].0.community.to_model();
     let inputs = Inputs::new(described, &study.values)?;
-    let (epochs, length) = (study.values.epochs(), (PART_ROWS / described.member.len()).max(1));
+    let epochs = study.values.epochs();
+    let length = (PART_ROWS / described.member.len()).max(1);
     let mut failure = Ok(());
     let markets = study.variants.iter().map_while(|(variant, _)| {
         let market = inputs
@@ -52,7 +53,10 @@ pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
 
 fn part(study: &Study, variant: &Variant, market: &mut Market, epochs: Range<u64>) -> Columns {
     let community = &variant.community;
-    let (mut times, mut names, mut accounts, mut prices) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut times = Vec::new();
+    let mut names = Vec::new();
+    let mut accounts = Vec::new();
+    let mut prices = Vec::new();
     for epoch in epochs.clone() {
         accounts.extend(market.run(&study.values, epoch..epoch + 1).outcome.accounts);
         for (index, member) in community.member.iter().enumerate() {

@@ -100,7 +100,8 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
             .filter(|(name, _)| name.ends_with("_price") || *name == "stored_wh")
             .filter_map(|(name, column)| Some(((*name).to_owned(), periods.add(&numbers(column))?.into())))
             .collect();
-        let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
+        let mut by_day = BTreeMap::new();
+        let mut by_time = BTreeMap::new();
         let coverage = &details.coverage;
         let quarters = study.values.epochs().zip(&coverage.quarter_remainders);
         let quarters = quarters.zip(coverage.own_use.iter().zip(&coverage.quarters));
@@ -108,7 +109,8 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
             let at = day(epoch);
             let unserved = details.lines.as_ref().map_or(0, |lines| lines.quarters[step][0]);
             let parts = [1, *own_use, *covered, *uncovered, *unused, unserved];
-            let (date, time) = (at.date().to_string(), at.strftime("%H:%M").to_string());
+            let date = at.date().to_string();
+            let time = at.strftime("%H:%M").to_string();
             for (series, key) in [(&mut by_day, date), (&mut by_time, time)] {
                 let sums: &mut [i64; 6] = series.entry(key).or_default();
                 for (sum, part) in sums.iter_mut().zip(parts) {

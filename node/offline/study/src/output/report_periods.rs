@@ -67,9 +67,11 @@ impl Periods {
             self.rows.iter().map(|rows| known(rows).reduce(pick)).collect()
         };
         let mut series = json!({ "mean": self.rows.iter().map(mean).collect::<Vec<_>>() });
-        let (low, high) = (extreme(f64::min), extreme(f64::max));
+        let low = extreme(f64::min);
+        let high = extreme(f64::max);
         if low != high {
-            (series["low"], series["high"]) = (low.into(), high.into());
+            series["low"] = low.into();
+            series["high"] = high.into();
         }
         let index = self.series.iter().position(|other| *other == series);
         Some(index.unwrap_or_else(|| {

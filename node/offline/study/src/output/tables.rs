@@ -218,8 +218,10 @@ fn variants(assessment: &Assessment) -> Columns {
 }
 
 fn members(assessment: &Assessment) -> Columns {
-    let (mut all, mut indicators) = (Vec::new(), Vec::new());
-    let (mut of, mut names) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut indicators = Vec::new();
+    let mut of = Vec::new();
+    let mut names = Vec::new();
     for (index, (variant, outcome)) in assessment.study.variants.iter().enumerate() {
         of.extend(std::iter::repeat_n(variant, outcome.accounts.len()));
         names.extend(variant.community.member.iter().map(|member| member.name.clone()));

@@ -41,7 +41,8 @@ pub(super) fn write(study: &Study, folder: &Path) -> Result<bool, Error> {
 /// Reads the values of `count` series in `epochs`.
 pub(crate) fn read(folder: &Path, count: usize, epochs: &Range<u64>) -> Result<Vec<Series>, String> {
     let file = digest::open(&folder.join(FILE)).map_err(|error| error.to_string())?;
-    let (mut columns, mut next) = (vec![Vec::new(); count], epochs.start);
+    let mut columns = vec![Vec::new(); count];
+    let mut next = epochs.start;
     for row in csv::Reader::from_reader(file).deserialize() {
         let (epoch, values): (u64, Vec<i64>) = row.map_err(|error| error.to_string())?;
         if values.len() != count || values.iter().any(|value| value.unsigned_abs() > LARGEST) {

@@ -16,7 +16,9 @@ impl Replay {
 
     /// Describes the agreements to which a member is a party. `past` has the epochs just before the period.
     pub(super) fn describe_agreements(&self, member: usize, past: &[Energy]) -> Vec<Value> {
-        let (community, mut physical, mut own) = (self.model(), 0, Vec::new());
+        let community = self.model();
+        let mut physical = 0;
+        let mut own = Vec::new();
         for (number, ppa) in community.ppa.iter().enumerate() {
             let index = (ppa.delivery != Delivery::Cfd).then_some(physical);
             physical += usize::from(index.is_some());

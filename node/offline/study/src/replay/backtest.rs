@@ -173,7 +173,8 @@ impl Backtest {
             deficits[seller] += delivered;
             deficits[buyer] -= delivered;
         }
-        let ((sell, buy), mut deliveries) = (self.imbalance_prices, Vec::new());
+        let (sell, buy) = self.imbalance_prices;
+        let mut deliveries = Vec::new();
         for ((row, deficit), batteries) in rows.iter_mut().zip(deficits).zip(steps) {
             let backed = row.fill.clamp(deficit.min(0), deficit.max(0));
             row.imbalance = row.fill - backed;

@@ -45,7 +45,8 @@ impl Replay {
 
     /// Returns, by member, the watt-hours that it buys in the study's auction and what it pays. A sale has negative energy.
     pub fn fills_in_study(&self, epoch: u64) -> Result<Vec<(i64, i64)>, String> {
-        let (book, mut auction) = (&self.books[self.index(epoch)], Auction::default());
+        let book = &self.books[self.index(epoch)];
+        let mut auction = Auction::default();
         let clearing = auction.clear(book, self.pricing()?, epoch);
         let clearing = clearing.map_err(|error| error.to_string())?;
         let mut fills = vec![(0, 0); self.model().member.len()];
@@ -66,7 +67,9 @@ impl Replay {
                 .map(|rate| Curve::new(rate, |price| price.0, &self.study.values));
             curve.transpose()
         };
-        let (table, mut lowest, mut highest) = (self.market.prices(), i64::MAX, i64::MIN);
+        let table = self.market.prices();
+        let mut lowest = i64::MAX;
+        let mut highest = i64::MIN;
         // Members with the same tariff have the same prices, so one of them is enough.
         for (tariff, member) in table
             .tariff_of
@@ -76,9 +79,11 @@ impl Replay {
             .collect::<BTreeMap<usize, usize>>()
         {
             let tariff = &self.model().tariffs[tariff];
-            let (buy, sell) = (curve(&tariff.imbalance_buy)?, curve(&tariff.imbalance_sell)?);
+            let buy = curve(&tariff.imbalance_buy)?;
+            let sell = curve(&tariff.imbalance_sell)?;
             for epoch in self.study.values.epochs() {
-                let (prices, gross) = (table.of_member(member, epoch), table.gross(member, epoch));
+                let prices = table.of_member(member, epoch);
+                let gross = table.gross(member, epoch);
                 let premium = buy
                     .as_ref()
                     .map_or(0, |buy| gross.of(buy.at(epoch)) - prices.energy);

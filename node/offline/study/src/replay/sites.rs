@@ -111,7 +111,8 @@ impl Sites {
             *decisions.get(&member)?.get(battery)?
         });
         if self.storage.is_overridden() {
-            let (index, epochs) = (replay.index(epoch), epoch..epoch + 1);
+            let index = replay.index(epoch);
+            let epochs = epoch..epoch + 1;
             let mut energy = self.storage.energy(replay.model(), &replay.study.values, epochs);
             replay.energy[index] = energy.remove(0);
         }
@@ -121,7 +122,8 @@ impl Sites {
     /// Returns what the charges have gained in value over the period, compared with those without a market. The unserved energy
     /// includes that of the period itself.
     pub(super) fn stored_value(&self, replay: &Replay) -> Result<StoredValue, Error> {
-        let (first, values) = (replay.epochs.start, &replay.study.values);
+        let first = replay.epochs.start;
+        let values = &replay.study.values;
         let without_market = |epoch| Storage::new(replay.without_market.clone(), replay.model(), epoch);
         // A battery that was planned for the market may enter the period with another charge, which the period didn't pay for.
         let start = Self::new(replay)?
@@ -139,8 +141,11 @@ impl Sites {
 
     /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries, agreements and earlier values.
     pub fn describe(&self, replay: &Replay, members: &[usize]) -> Value {
-        let (community, values, table) = (replay.model(), &replay.study.values, replay.market.prices());
-        let (first, clock) = (replay.epochs.start, Clock::of(community.time_zone.as_deref()));
+        let community = replay.model();
+        let values = &replay.study.values;
+        let table = replay.market.prices();
+        let first = replay.epochs.start;
+        let clock = Clock::of(community.time_zone.as_deref());
         let earlier = first.saturating_sub(Self::PAST_EPOCHS).max(values.first)..first;
         let past: Vec<Energy> = self.storage.energy(community, values, earlier.clone());
         let utc_offset = |epoch: u64| {

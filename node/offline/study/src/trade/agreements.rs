@@ -122,7 +122,9 @@ impl Agreements {
             return Ok(None);
         }
         let index = |name: &str| community.member_index(name).expect("checked");
-        let (mut physical, mut deliveries, mut financial) = (Vec::new(), Vec::new(), Vec::new());
+        let mut physical = Vec::new();
+        let mut deliveries = Vec::new();
+        let mut financial = Vec::new();
         for (number, ppa) in community.ppa.iter().enumerate() {
             let deal = Deal {
                 number,

@@ -63,9 +63,10 @@ impl AuctionResults {
         }
         details.mechanism_inputs = self.mechanism_inputs.0;
         details.unbacked = self.first_unbacked.map(|first| (self.imbalance, first));
-        let (volume, price) = match self.is_table {
-            true => ("trades_wh", "trades_price"),
-            false => ("auction_wh", "auction_price"),
+        let (volume, price) = if self.is_table {
+            ("trades_wh", "trades_price")
+        } else {
+            ("auction_wh", "auction_price")
         };
         details.variant.extend([
             (volume, Column::Whole(vec![self.volumes.iter().sum()])),

@@ -19,7 +19,8 @@ impl CoverageBuffers {
     /// Sets `covered` and `supplied` of each member.
     pub(super) fn apply(&mut self, epoch: u64, members: &mut [Position]) {
         let received = |member: &Position| member.bought + member.shared - member.sold - member.given;
-        let (mut useful, mut backed) = (0, 0);
+        let mut useful = 0;
+        let mut backed = 0;
         for member in &mut *members {
             member.covered = received(member).clamp(0, member.needs);
             member.supplied = (-received(member)).clamp(0, member.offers);
@@ -56,7 +57,8 @@ impl Coverage {
 
     /// Adds a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position]) {
-        let (mut sum, mut all) = (0, [0; 2]);
+        let mut sum = 0;
+        let mut all = [0; 2];
         let own = self
             .covered
             .iter_mut()

@@ -108,7 +108,9 @@ fn can_plan_coalitions(members: usize, kinds: usize, quarters: usize) -> bool {
 
 /// Analyses the game in which each coalition plans its batteries for itself.
 fn plan_coalitions(community: &Model, inputs: &Inputs) -> Result<Analysis, CommunityError> {
-    let (count, mut alone, mut costs) = (community.member.len(), community.without_trading(), vec![0]);
+    let count = community.member.len();
+    let mut alone = community.without_trading();
+    let mut costs = vec![0];
     alone.sharing = Some(SharingModel::default());
     for coalition in 1..1_usize << count {
         let (members, others): (Vec<usize>, Vec<usize>) =
@@ -127,10 +129,13 @@ fn game(community: &Model, inputs: &Inputs) -> Result<Game, CommunityError> {
     let refused = |error| refusal(error, community);
     let count = community.member.len();
     let mut game = Game::new(count).map_err(refused)?;
-    let (mut net, mut fixed, mut added) = (vec![0; count], vec![0; count], Ok(()));
+    let mut net = vec![0; count];
+    let mut fixed = vec![0; count];
+    let mut added = Ok(());
     let add = |quarter: &Quarter| {
         for (index, member) in quarter.members.iter().enumerate() {
-            let (needs, offers) = (member.pooled(member.needs), member.pooled(member.offers));
+            let needs = member.pooled(member.needs);
+            let offers = member.pooled(member.offers);
             net[index] = needs - offers;
             // What stays out of sharing costs the same in every coalition.
             let prices = quarter.prices(index);

@@ -47,7 +47,8 @@ impl Bound {
             .map(|terms| terms.scale_production.0)
             .fold(WHOLE, i64::max);
         let scaled = metered * i128::from(scale) / i128::from(WHOLE);
-        let (mut energy, mut rate) = (scaled, prices.largest());
+        let mut energy = scaled;
+        let mut rate = prices.largest();
         for ppa in &community.ppa {
             energy += match (ppa.delivery, ppa.share) {
                 (Delivery::Firm, None) => i128::from(ppa.cap()) * quarters,

@@ -76,7 +76,8 @@ impl Market {
 
     /// Runs the stages before the auction.
     fn serve_agreements(&mut self, epoch: u64, row: &[(u32, u32)]) {
-        let (quarter, totals) = (&mut self.quarter, &mut self.totals);
+        let quarter = &mut self.quarter;
+        let totals = &mut self.totals;
         quarter.begin(epoch);
         metering::read(row, quarter, totals);
         self.batteries.apply(quarter, totals);
@@ -103,7 +104,8 @@ impl Market {
     /// Trades one epoch of the timeline. `row` has the watt-hours that each member used and produced.
     pub(crate) fn step(&mut self, epoch: u64, row: &[(u32, u32)]) {
         self.serve_agreements(epoch, row);
-        let (quarter, totals) = (&mut self.quarter, &mut self.totals);
+        let quarter = &mut self.quarter;
+        let totals = &mut self.totals;
         if let Some(auction) = &mut self.auction {
             auction.clear(quarter, row, totals);
         }

@@ -52,7 +52,8 @@ impl Matching {
     /// Ends a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position], ends_hour: bool) {
         for (seller, buyer, energy) in self.contracted.drain(..) {
-            let (made, sold) = (members[seller].made, self.members[seller].sold);
+            let made = members[seller].made;
+            let sold = self.members[seller].sold;
             self.members[buyer].hour_supply += if sold > made {
                 up_to(energy, made, sold)
             } else {
@@ -66,7 +67,8 @@ impl Matching {
                 tally.served += tally.hour_used;
                 tally.supply += tally.hour_supply;
                 tally.matched += tally.hour_supply.min(tally.hour_used);
-                (tally.hour_used, tally.hour_supply) = (0, 0);
+                tally.hour_used = 0;
+                tally.hour_supply = 0;
             }
         }
     }

@@ -10,12 +10,14 @@ use crate::input::tariff::cost;
 /// Starts a quarter-hour from the meter values.
 pub(super) fn read(row: &[(u32, u32)], quarter: &mut Quarter, totals: &mut Totals) {
     let grid_co2 = quarter.table.co2.at(quarter.epoch);
-    let (mut sums, mut all_own_use) = (QuarterHour::default(), 0);
+    let mut sums = QuarterHour::default();
+    let mut all_own_use = 0;
     let members = quarter.members.iter_mut().zip(&quarter.terms);
     for (((used, made), (member, terms)), account) in
         row.iter().zip(members).zip(&mut totals.outcome.accounts)
     {
-        let (used, made) = (i64::from(*used), terms.scale_production.of(i64::from(*made)));
+        let used = i64::from(*used);
+        let made = terms.scale_production.of(i64::from(*made));
         let own_use = used.min(made);
         account.used += used;
         account.made += made;
@@ -29,9 +31,10 @@ pub(super) fn read(row: &[(u32, u32)], quarter: &mut Quarter, totals: &mut Total
             offers: made - own_use,
             needs: used - own_use,
             co2: cost(used - own_use, grid_co2),
-            withheld: match terms.period.contains(quarter.date) {
-                true => terms.participation.map_or(0, |share| WHOLE - i64::from(share.0)),
-                false => WHOLE,
+            withheld: if terms.period.contains(quarter.date) {
+                terms.participation.map_or(0, |share| WHOLE - i64::from(share.0))
+            } else {
+                WHOLE
             },
             ..Position::default()
         };

@@ -84,13 +84,15 @@ pub(crate) fn observe_market(
         .collect();
     // An empty run shows a forecast the day before.
     let mut all = market.run(values, epochs.start..epochs.start);
-    let (mut energy, mut books) = (Vec::new(), Vec::new());
+    let mut energy = Vec::new();
+    let mut books = Vec::new();
     for epoch in epochs {
         let mut positions = Vec::new();
         let totals = market.run_with(values, epoch..epoch + 1, |quarter| {
             positions.clone_from(&quarter.members);
         });
-        let (mut now, mut traded) = (Energy::default(), vec![(0, 0); positions.len()]);
+        let mut now = Energy::default();
+        let mut traded = vec![(0, 0); positions.len()];
         for [number, seller, buyer] in &physical {
             let delivered = totals.outcome.agreements[*number].energy;
             now.agreements.push(delivered);

@@ -63,13 +63,14 @@ impl Sharing {
             }
         }
         let offered: i64 = self.offers.iter().sum();
-        let shortfall: i64 = match self.deducts_shortfall {
-            true => quarter
+        let shortfall: i64 = if self.deducts_shortfall {
+            quarter
                 .members
                 .iter()
                 .map(|member| (-member.balance()).max(0))
-                .sum(),
-            false => 0,
+                .sum()
+        } else {
+            0
         };
         let mut shared = 0;
         if offered > shortfall {
@@ -91,7 +92,8 @@ impl Sharing {
             apportion(shared, &self.offers, quarter.epoch, &mut self.parts);
             &self.parts
         };
-        let (mut given, mut received) = (0, 0);
+        let mut given = 0;
+        let mut received = 0;
         for (seller, part) in self.sellers.iter().zip(parts) {
             quarter.members[*seller].given = *part;
             given += part;

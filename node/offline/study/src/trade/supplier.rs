@@ -14,7 +14,8 @@ pub(super) fn settle(quarter: &Quarter, totals: &mut Totals) {
     let accounts = totals.outcome.accounts.iter_mut().zip(&mut totals.taxed);
     for (index, (member, (account, taxed))) in quarter.members.iter().zip(accounts).enumerate() {
         let prices = quarter.prices(index);
-        let (bought, sold) = (member.bought + member.shared, member.sold + member.given);
+        let bought = member.bought + member.shared;
+        let sold = member.sold + member.given;
         let (from_grid, to_grid) = member.grid();
         account.bought += bought;
         account.sold += sold;

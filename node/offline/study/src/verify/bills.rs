@@ -158,7 +158,8 @@ impl<'a> Billing<'a> {
         let mut trades = vec![Position::default(); self.bills.len()];
         self.agreements(epoch, energy, &mut trades);
         let valuations = |index: usize| {
-            let (member, prices) = (&energy.members[index], self.prices.of_member(index, epoch));
+            let member = &energy.members[index];
+            let prices = self.prices.of_member(index, epoch);
             let (need, surplus) = trades[index].grid(member.drawn - member.fed_in);
             let valuation = |energy, price| Valuation { energy, price };
             (
@@ -221,7 +222,8 @@ impl<'a> Billing<'a> {
         let mut deliveries = energy.agreements.iter();
         for (number, deal) in self.deals.iter().enumerate() {
             let price = self.prices.of_agreement(number, epoch);
-            let (ppa, gross) = (deal.ppa, self.prices.gross(deal.buyer, epoch));
+            let ppa = deal.ppa;
+            let gross = self.prices.gross(deal.buyer, epoch);
             if let Some(index) = &deal.index {
                 if ppa.period.contains(self.prices.timeline.day(epoch).date)
                     && self.is_member(deal.seller, epoch)
@@ -258,7 +260,8 @@ impl<'a> Billing<'a> {
         };
         let clearing = self.auction.clear(book, market.pricing(), epoch);
         let clearing = clearing.map_err(|error| format!("the orders are invalid: {error}"))?;
-        let (mut fills, mut payments) = (vec![0; members.len()], vec![0; members.len()]);
+        let mut fills = vec![0; members.len()];
+        let mut payments = vec![0; members.len()];
         for ((order, fill), payment) in book.iter().zip(clearing.fills).zip(clearing.payments) {
             let member = order.member as usize;
             *fills.get_mut(member).ok_or("an order names an unknown member")? +=
@@ -294,17 +297,16 @@ impl<'a> Billing<'a> {
             fills[row.seller] -= row.energy;
         }
         if let Some(index) = (0..members.len()).find(|index| members[*index].fill != fills[*index]) {
-            let (name, fill, sealed) = (
-                &self.community.member[index].name,
-                fills[index],
-                members[index].fill,
-            );
+            let name = &self.community.member[index].name;
+            let fill = fills[index];
+            let sealed = members[index].fill;
             // A trade has two sides, so none is billed until all are sealed.
-            return match self.is_provisional && sealed == 0 {
-                true => Ok(()),
-                false => Err(format!(
+            return if self.is_provisional && sealed == 0 {
+                Ok(())
+            } else {
+                Err(format!(
                     "the trades give {name} {fill} Wh, but {sealed} Wh are sealed"
-                )),
+                ))
             };
         }
         for row in table.at(epoch) {
@@ -333,7 +335,8 @@ impl<'a> Billing<'a> {
         if offered < shared {
             return Err(format!("{shared} Wh are shared, but only {offered} Wh offered"));
         }
-        let (mut supply, mut demand) = (0, 0);
+        let mut supply = 0;
+        let mut demand = 0;
         for (index, (member, terms)) in members.iter().zip(self.community.member_terms()).enumerate() {
             if self.is_member(index, epoch) {
                 let factor = terms.participation.map_or(WHOLE, |share| share.0.into());
@@ -344,7 +347,8 @@ impl<'a> Billing<'a> {
         if i128::from(demand) * i128::from(self.prices.largest()) / 1_000 > LARGEST_SUM {
             return Err(TOO_LARGE.to_owned());
         }
-        let (has_vat, mut paid) = (self.community.sharing_vat(), 0_i64);
+        let has_vat = self.community.sharing_vat();
+        let mut paid = 0_i64;
         for (index, member) in members.iter().enumerate().filter(|(_, member)| member.shared > 0) {
             let prices = self.prices.of_member(index, epoch);
             let buy = if has_vat { prices.net_energy } else { prices.energy };

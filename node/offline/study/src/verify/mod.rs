@@ -138,7 +138,9 @@ impl Results {
         if first.is_some_and(|seals| seals.contains_key(&Certified::entry(&self.digest))) {
             return Ok(());
         }
-        let (file, own, prefix) = (manifest::FILE, &self.digest, Certified::entry(""));
+        let file = manifest::FILE;
+        let own = &self.digest;
+        let prefix = Certified::entry("");
         let mut assets = seals.values().flat_map(BTreeMap::keys);
         Err(match assets.find_map(|asset| asset.strip_prefix(&prefix)) {
             Some(other) => {

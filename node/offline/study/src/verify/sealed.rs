@@ -29,7 +29,8 @@ pub(super) fn check(
     (certified, entry): (&Certified, &str),
     seals: &BTreeMap<u64, Seals>,
 ) -> Result<usize, String> {
-    let (epochs, study) = (&certified.epochs, &manifest.epochs);
+    let epochs = &certified.epochs;
+    let study = &manifest.epochs;
     let mut variants = read_terms(folder, certified, manifest.format)?;
     let mut numbers: Vec<usize> = (certified.groups.iter())
         .flat_map(|group| group.variants.clone())
@@ -54,7 +55,8 @@ pub(super) fn check(
 
     let described = &variants[0].community;
     let mut series = MeterValues::default();
-    (series.first, series.end) = (epochs.start, epochs.end);
+    series.first = epochs.start;
+    series.end = epochs.end;
     if !described.series.is_empty() {
         let all = used_series::read(folder, described.series.len(), epochs);
         let all = all.map_err(|why| format!("{}: {why}", used_series::FILE))?;
@@ -77,11 +79,13 @@ pub(super) fn check(
         )
         .map_err(|error| error.to_string())?;
     }
-    let books = match manifest.files.contains_key(manifest::ORDERS) {
-        true => read_orders(folder).map_err(|error| format!("{}: {error}", manifest::ORDERS))?,
-        false => BTreeMap::new(),
+    let books = if manifest.files.contains_key(manifest::ORDERS) {
+        read_orders(folder).map_err(|error| format!("{}: {error}", manifest::ORDERS))?
+    } else {
+        BTreeMap::new()
     };
-    let (mut bills, mut quarters) = (vec![Vec::new(); variants.len()], vec![Vec::new(); variants.len()]);
+    let mut bills = vec![Vec::new(); variants.len()];
+    let mut quarters = vec![Vec::new(); variants.len()];
     let mut changed = None;
     for (group, layout) in certified.groups.iter().zip(&layouts) {
         let energy = epochs.clone().map(|epoch| layout.read(epoch, &seals[&epoch]));
@@ -125,7 +129,8 @@ fn read_terms(folder: &Path, certified: &Certified, format: u32) -> Result<Vec<V
     let failed = |error: &dyn std::fmt::Display| format!("{}: {error}", manifest::TERMS);
     let text = manifest::read_toml(folder, manifest::TERMS).map_err(|error| failed(&error))?;
     let mut variants = variant::read_certified(&text).map_err(|error| failed(&error))?;
-    let (sellers, members) = (&certified.sellers, variants[0].community.member.len());
+    let sellers = &certified.sellers;
+    let members = variants[0].community.member.len();
     if !sellers.is_sorted_by(|a, b| a < b) || sellers.last().is_some_and(|last| *last >= members) {
         return Err(format!("{}: `sellers` doesn't fit the members", manifest::FILE));
     }

@@ -25,12 +25,14 @@ fn rows<const N: usize>(
     let failed = |error: &dyn std::fmt::Display| format!("{table}.csv: {error}");
     let file = digest::open(&folder.join(format!("{table}.csv"))).map_err(|error| failed(&error))?;
     let mut reader = csv::Reader::from_reader(file);
-    let (mut places, headings) = ([0; N], reader.headers().map_err(|error| failed(&error))?);
+    let mut places = [0; N];
+    let headings = reader.headers().map_err(|error| failed(&error))?;
     for (place, name) in places.iter_mut().zip(columns) {
         let found = headings.iter().position(|heading| heading == name);
         *place = found.ok_or_else(|| failed(&format!("the column `{name}` is missing")))?;
     }
-    let (mut row, mut count) = (csv::StringRecord::new(), 0);
+    let mut row = csv::StringRecord::new();
+    let mut count = 0;
     while reader.read_record(&mut row).map_err(|error| failed(&error))? {
         let line = row.position().map_or(0, csv::Position::line);
         visit(count, places.map(|place| &row[place]))
@@ -51,11 +53,12 @@ fn same<const N: usize>(columns: [&str; N], cells: [&str; N], computed: [String;
 }
 
 fn has_rows(table: &str, count: usize, expected: usize) -> Result<(), String> {
-    match count == expected {
-        true => Ok(()),
-        false => Err(format!(
+    if count == expected {
+        Ok(())
+    } else {
+        Err(format!(
             "{table}.csv has {count} rows, but should have {expected}"
-        )),
+        ))
     }
 }
 

@@ -28,7 +28,9 @@ fn mount(mounts: &str, dir: &Path) -> Option<String> {
         .lines()
         .filter_map(|line| {
             let mut fields = line.split(' ');
-            let (device, point, kind) = (fields.next()?, fields.next()?, fields.next()?);
+            let device = fields.next()?;
+            let point = fields.next()?;
+            let kind = fields.next()?;
             dir.starts_with(point).then_some((point.len(), device, kind))
         })
         .max_by_key(|&(length, ..)| length)

@@ -46,7 +46,8 @@ fn tightest(read: impl Fn(&Path) -> Option<String>) -> Option<Capacity> {
                         .join(name),
                 )
             };
-            let (total, stat) = (number_after(&file(limit)?, "")?, file("memory.stat")?);
+            let total = number_after(&file(limit)?, "")?;
+            let stat = file("memory.stat")?;
             let cached = |list| number_after(&stat, &format!("{prefix}{list}_file "));
             let used =
                 number_after(&file(usage)?, "")?.saturating_sub(cached("active")? + cached("inactive")?);

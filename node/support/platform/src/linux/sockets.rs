@@ -32,7 +32,8 @@ impl Socket {
     fn parse(line: &str, port: u16) -> Option<Socket> {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let local = u16::from_str_radix(fields.get(1)?.split_once(':')?.1, 16).ok()?;
-        let (user, inode) = (fields.get(7)?.parse().ok()?, fields.get(9)?.parse().ok()?);
+        let user = fields.get(7)?.parse().ok()?;
+        let inode = fields.get(9)?.parse().ok()?;
         (local == port && inode != 0).then_some(Socket { user, inode })
     }
 

@@ -34,7 +34,8 @@ impl Oracle {
                 .iter()
                 .take_while(|id| **id != fill.placed.asset)
                 .count();
-            let (sign, side) = (fill.bought.signum(), if fill.bought > 0 { buyer } else { seller });
+            let sign = fill.bought.signum();
+            let side = if fill.bought > 0 { buyer } else { seller };
             let has_traded = |asset: &usize| {
                 let mut contracts = community.contracts.iter().zip(delivered);
                 contracts.any(|(c, delivered)| !firm(c) && side(c) == *asset && delivered.trade.energy > 0)

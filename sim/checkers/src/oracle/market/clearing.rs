@@ -18,7 +18,8 @@ impl Oracle {
         });
         let mut due = Vec::from_iter(due);
         due.sort_by(|a, b| a.0.cmp(&b.0));
-        let (mut cleared, mut weight) = (Vec::new(), 0);
+        let mut cleared = Vec::new();
+        let mut weight = 0;
         for ((gate_at, market, epoch), terms) in due {
             if weight >= 100_000 {
                 break;
@@ -76,7 +77,8 @@ fn fill(orders: &[Order], epoch: u64) -> (i128, Vec<Filled>) {
     let volumes = levels
         .iter()
         .map(|(_, price)| at_or_better(1, *price).min(at_or_better(-1, *price)));
-    let (volume, mut results) = (volumes.max().unwrap_or(0), vec![Filled::default(); orders.len()]);
+    let volume = volumes.max().unwrap_or(0);
+    let mut results = vec![Filled::default(); orders.len()];
     for (sign, price) in levels {
         let level = orders
             .iter()
@@ -96,19 +98,20 @@ fn fill(orders: &[Order], epoch: u64) -> (i128, Vec<Filled>) {
 fn pay_uniform(orders: &[Order], results: &mut [Filled], terms: &MarketTerms, epoch: u64) -> Option<i128> {
     results.iter().find(|result| result.energy > 0)?;
     let bounds = |is_bid: bool| {
-        let counted =
-            orders
-                .iter()
-                .zip(&*results)
-                .filter(move |(order, result)| match order.is_bid == is_bid {
-                    true => result.energy > 0,
-                    false => terms.price_rule == "range" && result.energy < order.energy,
-                });
+        let counted = orders.iter().zip(&*results).filter(move |(order, result)| {
+            if order.is_bid == is_bid {
+                result.energy > 0
+            } else {
+                terms.price_rule == "range" && result.energy < order.energy
+            }
+        });
         counted.map(|(order, _)| order.price)
     };
-    let (low, high) = (bounds(false).max()?, bounds(true).min()?);
+    let low = bounds(false).max()?;
+    let high = bounds(true).min()?;
     let price = low + (high - low) * i128::from(terms.k) / 1_000_000;
-    let (mut paid, mut sales) = (0_i128, Vec::new());
+    let mut paid = 0_i128;
+    let mut sales = Vec::new();
     for (order, result) in orders.iter().zip(results) {
         if order.is_bid {
             result.payment = round_div(result.energy * price, 1000);
@@ -148,13 +151,15 @@ fn take_position(list: &Placed, remaining: &mut Vec<Filled>) -> Position {
 
 fn fill_digest(position: &Position, book: &OpenBook) -> Hash {
     let (list, salt) = &book[&position.placed.asset];
-    let (mut orders, mut fill) = (Bytes::default(), Bytes::default());
+    let mut orders = Bytes::default();
+    let mut fill = Bytes::default();
     orders.name(&list.asset).int(list.revision.into());
     orders.raw(salt).count(list.orders.len());
     for order in &list.orders {
         orders.name(order.side()).int(order.energy).int(order.price);
     }
-    let (bought, sold) = (position.bought.max(0), (-position.bought).max(0));
+    let bought = position.bought.max(0);
+    let sold = (-position.bought).max(0);
     fill.name(&list.asset).int(bought).int(sold).int(position.payment);
     fill.raw(&digest::digest("orders", orders.as_slice()));
     digest::digest("fill", fill.as_slice())
@@ -167,7 +172,8 @@ fn clearing_digest(cluster: &Hash, clearing: &Clearing, book: &OpenBook) -> Hash
             .iter()
             .map(|position| fill_digest(position, book)),
     );
-    let (mut out, terms) = (Bytes::default(), &clearing.terms);
+    let mut out = Bytes::default();
+    let terms = &clearing.terms;
     out.raw(cluster).name(&clearing.market).int(clearing.epoch.into());
     out.name(&terms.kind).name(&terms.price_rule).int(terms.k.into());
     out.int(terms.gate.into()).int(terms.horizon.into());

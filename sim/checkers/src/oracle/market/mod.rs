@@ -129,7 +129,9 @@ impl Oracle {
 
     /// The refusals that also apply to an empty list.
     fn check_list(&self, list: &Placed, earlier: &[Placed]) -> Result<(), Refused> {
-        let ((now, epoch_ms), epoch, orders) = (self.clock, list.epoch, &list.orders);
+        let (now, epoch_ms) = self.clock;
+        let epoch = list.epoch;
+        let orders = &list.orders;
         let market = self.markets.get(&list.market).ok_or("unknown_market")?;
         refuse_if(!market.members.contains(&list.asset), "not_admitted")?;
         refuse_if(epoch <= now / epoch_ms, "gate_closed")?;
@@ -171,7 +173,8 @@ impl Oracle {
         if list.orders.is_empty() {
             return Ok(());
         }
-        let (asset, epoch) = (&list.asset, list.epoch);
+        let asset = &list.asset;
+        let epoch = list.epoch;
         refuse_if(
             self.markets[&list.market].suspended.contains(asset),
             "member_suspended",

@@ -82,7 +82,8 @@ impl Results {
         seals: &[Seal],
     ) {
         let now = oracle.clock.0;
-        (self.last_index, self.epoch_ms) = (index, oracle.clock.1);
+        self.last_index = index;
+        self.epoch_ms = oracle.clock.1;
         for (action, result) in asked.iter().zip(&actual.answers) {
             if let Action::Market(action) = action
                 && !result.duplicate

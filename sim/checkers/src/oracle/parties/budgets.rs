@@ -129,7 +129,8 @@ impl View<'_> {
         if !self.is_limited(key, action) || self.may(key, action).is_err() {
             return Ok(None);
         }
-        let (oracle, usage) = (self.oracle, &self.parties.usage);
+        let oracle = self.oracle;
+        let usage = &self.parties.usage;
         let named = self.estimates(action);
         let horizon = usage.limit(key, "horizon_epochs", (31 * DAY_MS).div_ceil(oracle.clock.1));
         if named.keys().any(|epoch| *epoch > current_epoch(oracle) + horizon) {
@@ -143,7 +144,8 @@ impl View<'_> {
             own.map(|(_, _, bytes)| bytes).sum()
         };
         let (added, removed) = self.stored_by(action, fields);
-        let (mut needed, mut epochs) = (added, BTreeMap::new());
+        let mut needed = added;
+        let mut epochs = BTreeMap::new();
         for (epoch, estimate) in named {
             let size = size(oracle, epoch);
             let opening = match held(&|own| own == epoch) {
@@ -191,7 +193,8 @@ impl View<'_> {
                 if is_cured { "budget_busy" } else { "over_budget" }
             ));
         }
-        let (key, approves) = (*key, matches!(action, Action::Approve { .. }));
+        let key = *key;
+        let approves = matches!(action, Action::Approve { .. });
         Ok(Some(Quote {
             key,
             added,
@@ -220,8 +223,10 @@ impl View<'_> {
 
     /// The epochs that an action names, with the estimate of their growth.
     fn estimates(&self, action: &Action) -> BTreeMap<u64, usize> {
-        let (oracle, (now, epoch_ms)) = (self.oracle, self.oracle.clock);
-        let (mut named, mut labelled) = (BTreeMap::new(), BTreeSet::new());
+        let oracle = self.oracle;
+        let (now, epoch_ms) = self.oracle.clock;
+        let mut named = BTreeMap::new();
+        let mut labelled = BTreeSet::new();
         let mut add = |epoch: u64, bytes: usize| *named.entry(epoch).or_default() += bytes;
         match action {
             Action::Settle { settlements: values } | Action::SetTotals { totals: values, .. } => {
@@ -268,9 +273,11 @@ impl View<'_> {
     /// The stored bytes that an action adds and removes.
     fn stored_by(&self, action: &Action, (old_fields, old_types): Fields<'_>) -> (usize, usize) {
         let oracle = self.oracle;
-        let (mut fields, mut types) = (old_fields.clone(), old_types.clone());
+        let mut fields = old_fields.clone();
+        let mut types = old_types.clone();
         let mut assets: BTreeSet<String> = self.values(action).into_iter().map(|(meter, _)| meter).collect();
-        let (mut added, mut removed) = (0, 0);
+        let mut added = 0;
+        let mut removed = 0;
         for item in action.items() {
             match item {
                 Action::UpsertAsset {

@@ -171,7 +171,8 @@ impl View<'_> {
         if self.counterparties(undated, 0).iter().any(is_foreign) {
             set_default_valid_from(&mut action, current + 1);
         }
-        let (mut all, mut since) = (Start::default(), current);
+        let mut all = Start::default();
+        let mut since = current;
         for (start, from) in past.into_iter().filter(|(_, from)| *from <= current) {
             all.add(start);
             since = since.min(from);
@@ -185,8 +186,10 @@ impl View<'_> {
 
     /// The epoch from which a confirmation of these terms activates a contract.
     pub(in crate::oracle) fn confirmed_from(&self, id: &str, terms: &Hash) -> Result<u64, Refused> {
-        let (contract, proposal) = (self.contract(id)?, self.parties.proposals.get(id));
-        let (is_proposed, now) = (contract.status(EPOCHS - 1) == "proposed", self.oracle.clock.0);
+        let contract = self.contract(id)?;
+        let proposal = self.parties.proposals.get(id);
+        let is_proposed = contract.status(EPOCHS - 1) == "proposed";
+        let now = self.oracle.clock.0;
         let confirmation = Action::Confirm {
             contract: id.to_owned(),
             terms: *terms,

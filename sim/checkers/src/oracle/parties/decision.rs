@@ -72,12 +72,13 @@ impl View<'_> {
         };
         let execute = |author: &Key, action, coverage| allow(author, action, coverage, None);
         if parties.is_gateway(signer) {
-            return match is_admin
+            return if is_admin
                 || parties.development
                 || !(is_for_admins(action) || parties.records.reopens(action))
             {
-                true => execute(signer, action.clone(), None),
-                false => Err("not_admin".into()),
+                execute(signer, action.clone(), None)
+            } else {
+                Err("not_admin".into())
             };
         }
         let admins = parties.admins_missing(&signers);
@@ -128,10 +129,8 @@ impl View<'_> {
             let unsigned = |asset: &&String| !keys.iter().any(|key| parties.operates(key, asset));
             assets.iter().filter(unsigned).cloned().collect()
         };
-        let (sides, others) = (
-            missing(&signers, &needs.sides),
-            missing(&signers, &needs.counterparties),
-        );
+        let sides = missing(&signers, &needs.sides);
+        let others = missing(&signers, &needs.counterparties);
         let first_16 = |assets: BTreeSet<String>| assets.into_iter().take(16).collect();
         match (sides.is_empty(), others.is_empty() || admins == 0) {
             (false, true) => return Ok(Decision::Wait(first_16(sides), 0)),

@@ -20,8 +20,9 @@ struct Trial {
 impl Trial {
     fn of(oracle: &Oracle) -> Trial {
         let mut terms = Oracle::default();
-        (terms.in_force, terms.rules, terms.contracts) =
-            (oracle.in_force, oracle.rules.clone(), oracle.contracts.clone());
+        terms.in_force = oracle.in_force;
+        terms.rules = oracle.rules.clone();
+        terms.contracts = oracle.contracts.clone();
         Trial {
             terms,
             added: Vec::new(),
@@ -57,7 +58,8 @@ impl View<'_> {
     pub(super) fn exposed(&self, action: &Action, only_dated: bool) -> BTreeSet<(String, u64)> {
         let mut exposed = self.commitments();
         if !exposed.is_empty() {
-            let (before, mut after) = (Trial::of(self.oracle), Trial::of(self.oracle));
+            let before = Trial::of(self.oracle);
+            let mut after = Trial::of(self.oracle);
             for item in action.items() {
                 self.try_item(&mut after, item, only_dated);
             }
@@ -69,7 +71,8 @@ impl View<'_> {
     }
 
     fn commitments(&self) -> BTreeSet<(String, u64)> {
-        let (oracle, mut all) = (self.oracle, BTreeSet::new());
+        let oracle = self.oracle;
+        let mut all = BTreeSet::new();
         if oracle.in_force < Rules::Five {
             return all;
         }
@@ -116,7 +119,8 @@ impl View<'_> {
                 valid_from,
                 ..
             } => {
-                let (first, [from, to]) = (date(*valid_from)?, rule.clone()?);
+                let first = date(*valid_from)?;
+                let [from, to] = rule.clone()?;
                 let dated = trial.terms.rules.entry(asset.clone());
                 dated
                     .or_insert_with(|| ByEpoch::always(Rule::default()))

@@ -255,7 +255,8 @@ impl<'a> View<'a> {
     ) -> BTreeSet<String> {
         let links = self.links(since);
         loop {
-            let (before, reached) = (rising.len() + falling.len(), &rising | &falling);
+            let before = rising.len() + falling.len();
+            let reached = &rising | &falling;
             let valid = self
                 .oracle
                 .contracts
@@ -367,15 +368,14 @@ impl<'a> View<'a> {
     }
 
     fn touched_contracts(&self, author: &Key, action: &Action, signers: &BTreeSet<Key>) -> Touched {
-        let (mut touched, next) = (Touched::default(), current_epoch(self.oracle) + 1);
+        let mut touched = Touched::default();
+        let next = current_epoch(self.oracle) + 1;
         if self.oracle.in_force <= Rules::Two || signers.iter().any(|key| self.attests(key, action)) {
             return touched;
         }
         for change in self.changes(author, action) {
-            let (from, keys) = (
-                change.from.max(next),
-                Vec::from_iter(signers.iter().chain(&change.authors).copied()),
-            );
+            let from = change.from.max(next);
+            let keys = Vec::from_iter(signers.iter().chain(&change.authors).copied());
             for old in self
                 .touches(&change, next)
                 .into_iter()

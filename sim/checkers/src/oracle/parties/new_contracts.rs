@@ -67,15 +67,17 @@ impl View<'_> {
                 _ => {}
             }
         }
-        match self.is_too_large(author, &new) {
-            true => Err("out_of_range".into()),
-            false => Ok(()),
+        if self.is_too_large(author, &new) {
+            Err("out_of_range".into())
+        } else {
+            Ok(())
         }
     }
 
     /// Whether confirming `sale` is refused with `undisclosed_supply`.
     fn hides_supply(&self, author: &Key, sale: &Contract) -> bool {
-        let (since, [seller, buyer]) = (sale.terms.valid_from.unwrap_or(0), sale.seller_and_buyer());
+        let since = sale.terms.valid_from.unwrap_or(0);
+        let [seller, buyer] = sale.seller_and_buyer();
         let start = BTreeSet::from([seller.clone()]);
         let reach = self.reach([start.clone(), start], since, |assets| {
             self.any_operates_all(&[*author], assets)
@@ -152,7 +154,8 @@ impl View<'_> {
 
     /// Replaces each priority of 2^63 − 1 (`last` in the API) with one more than the worst among the connected contracts.
     pub(super) fn resolve_last_priority(&self, mut action: Action) -> Action {
-        let (mut start, mut requested) = (BTreeSet::new(), Vec::new());
+        let mut start = BTreeSet::new();
+        let mut requested = Vec::new();
         for item in action.items_mut() {
             if let Action::AddContract { terms, priority, .. } | Action::Propose { terms, priority, .. } =
                 item

@@ -208,16 +208,18 @@ impl View<'_> {
     }
 
     fn role(&self, key: &Key, role: &str, scope: Scope) -> Result<(), Refused> {
-        match self.parties.holds(key, role, &scope) {
-            true => Ok(()),
-            false => Err(format!("missing_role {role} {scope}")),
+        if self.parties.holds(key, role, &scope) {
+            Ok(())
+        } else {
+            Err(format!("missing_role {role} {scope}"))
         }
     }
 
     fn has_ended(&self, epoch: u64) -> Result<(), Refused> {
-        match epoch < current_epoch(self.oracle) {
-            true => Ok(()),
-            false => Err("epoch_not_ended".into()),
+        if epoch < current_epoch(self.oracle) {
+            Ok(())
+        } else {
+            Err("epoch_not_ended".into())
         }
     }
 

@@ -185,7 +185,8 @@ impl Parties {
             _ => 0,
         });
         let bytes = envelope.action_bytes.len() + overhead.sum::<usize>();
-        let (key, now) = (&envelope.signer, oracle.clock.0);
+        let key = &envelope.signer;
+        let now = oracle.clock.0;
         self.pending.retain(|_, pending| pending.is_open(now));
         if !self.pending.contains_key(action) {
             let own = || self.pending.values().filter(|own| own.signers.contains(key));
@@ -230,7 +231,8 @@ impl Parties {
     /// Marks a pending action as deferred. It can be brought forward until the time `before`, exclusive.
     pub(in crate::oracle) fn defer(&mut self, action: &Hash, before: u64) {
         if let Some(pending) = self.pending.get_mut(action) {
-            (pending.deferred, pending.expires) = (true, pending.expires.min(before - 1));
+            pending.deferred = true;
+            pending.expires = pending.expires.min(before - 1);
         }
     }
 
@@ -362,9 +364,10 @@ impl Parties {
         priority: i64,
         notice: u64,
     ) -> Result<u64, Refused> {
-        let (offered_by, offered_to) = match self.is_gateway(signer) || self.operates(signer, &terms.asset) {
-            true => (&terms.asset, &terms.partner),
-            false => (&terms.partner, &terms.asset),
+        let (offered_by, offered_to) = if self.is_gateway(signer) || self.operates(signer, &terms.asset) {
+            (&terms.asset, &terms.partner)
+        } else {
+            (&terms.partner, &terms.asset)
         };
         let stored = Terms {
             valid_from: terms.valid_from.or(Some(current_epoch(oracle) + 1)),

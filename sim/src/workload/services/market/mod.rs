@@ -178,7 +178,8 @@ impl Trader {
 
     /// Changes the terms, and returns the epoch and the gate of the next auction.
     async fn next_book(&mut self) -> Option<(u64, u64)> {
-        let (epoch_ms, now) = (self.session.epoch_ms(), self.session.now());
+        let epoch_ms = self.session.epoch_ms();
+        let now = self.session.now();
         let (epoch, lead_ms) = if epoch_ms > BIDDING_MS {
             self.horizon = MAX_HORIZON.min(self.horizon + 1);
             let epoch = now / epoch_ms + self.horizon;
@@ -241,7 +242,8 @@ impl Trader {
 
     /// Draws a member's next revision. Most bids are above most offers, and some prices tie.
     fn draw_list(&mut self, member: usize, epoch: u64) -> Placed {
-        let ((asset, _, buys), rng) = (MEMBERS[member], &mut self.rng);
+        let (asset, _, buys) = MEMBERS[member];
+        let rng = &mut self.rng;
         let is_bid = buys != (rng.below(6) == 0);
         let orders = (0..=rng.below(2)).map(|_| Order {
             is_bid,
@@ -310,7 +312,8 @@ impl Trader {
 
     /// Requests the bill of a few epochs up to `last`.
     async fn request_bill(&mut self, asset: &str, last: u64) {
-        let (session, first) = (&mut self.session, last - 3);
+        let session = &mut self.session;
+        let first = last - 3;
         let params = json!({"assetId": asset, "from": first, "to": last});
         let Some(body) = session.read("balancing.bill", params).await else {
             return;

@@ -117,7 +117,8 @@ impl Session {
         trace::record(format_args!("{name} sends {action} {body}"));
         for _ in 0..ATTEMPTS {
             // Recorded first, because the trader may be stopped while it waits.
-            let (asked_ms, first) = (self.time.now_ms(), self.services.lock().orders.len());
+            let asked_ms = self.time.now_ms();
+            let first = self.services.lock().orders.len();
             let requests = lists.iter().map(|list| OrderRequest::new(list.clone(), asked_ms));
             self.services.lock().orders.extend(requests);
             // An abandoned request may arrive after later ones.
@@ -131,8 +132,8 @@ impl Session {
                 && self.is_served
             {
                 for request in &mut self.services.lock().orders[first..first + lists.len()] {
-                    (request.outcome, request.index) =
-                        (outcome_of(&response), response.body["index"].as_u64());
+                    request.outcome = outcome_of(&response);
+                    request.index = response.body["index"].as_u64();
                 }
                 if response.status == 200 {
                     self.clock.1 = self.time.now_ms();
@@ -144,7 +145,8 @@ impl Session {
     }
 
     fn envelope(&self, name: &str, action: &str, body: &Value) -> Option<Value> {
-        let (key, not_after) = (self.key.as_ref()?, Timestamp::ZERO.plus(self.now() + LIFETIME_MS));
+        let key = self.key.as_ref()?;
+        let not_after = Timestamp::ZERO.plus(self.now() + LIFETIME_MS);
         let action = server::api::requested_action(
             action,
             "application/json",
@@ -167,7 +169,8 @@ impl Session {
             self.node = *self.rng.pick(&Vec::from_iter(trusted));
         }
         self.is_served = false;
-        let (node, timeout) = (self.node, Duration::from_millis(timeout_ms));
+        let node = self.node;
+        let timeout = Duration::from_millis(timeout_ms);
         let response = self.http.call(node, action, name, body, timeout).await?;
         trace::record(format_args!(
             "the trader receives from n{node} for {action}: {response}"

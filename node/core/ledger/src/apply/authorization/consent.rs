@@ -50,9 +50,10 @@ impl Ledger {
             Action::ReplaceContract { replacement } => {
                 let (record, terms) = self.check_replacement(replacement)?;
                 Consent {
-                    counterparties: match self.may_move_energy(record, &terms) {
-                        true => self.if_begun(&terms, terms.valid_from.unwrap_or_default()),
-                        false => BTreeSet::new(),
+                    counterparties: if self.may_move_energy(record, &terms) {
+                        self.if_begun(&terms, terms.valid_from.unwrap_or_default())
+                    } else {
+                        BTreeSet::new()
                     },
                     sides: [terms.asset, terms.partner].into(),
                     dated: None,
@@ -126,7 +127,8 @@ impl Ledger {
 
     /// The consent needed for rules, merit orders and contracts within one operator's assets.
     fn terms_consent(&self, author: &PublicKey, action: &Action, items: &[Action]) -> Consent {
-        let (mut backdated, mut undated) = (Vec::new(), Vec::new());
+        let mut backdated = Vec::new();
+        let mut undated = Vec::new();
         for (assets, valid_from) in items.iter().filter_map(changed_terms) {
             match valid_from {
                 None => undated.extend(assets),
@@ -152,7 +154,8 @@ impl Ledger {
         given: Option<Epoch>,
     ) -> Result<Consent, Refusal> {
         let record = self.contracts.get(self.contracts.known(id)?);
-        let (terms, status) = (&record.contract.terms, record.contract.status);
+        let terms = &record.contract.terms;
+        let status = record.contract.status;
         let ends = matches!(change, Change::Suspend | Change::Cancel);
         let notice = self
             .access
@@ -198,7 +201,8 @@ impl Ledger {
     /// The consent needed for values: those older than the correction window change the past.
     fn values_consent<'a>(&self, values: impl IntoIterator<Item = (&'a AssetId, Epoch)>) -> Consent {
         let initial = || SealPolicy::initial(self.epoch_ms().unwrap_or(1));
-        let (policy, now) = (self.access.policy.unwrap_or_else(initial), self.epoch_now());
+        let policy = self.access.policy.unwrap_or_else(initial);
+        let now = self.epoch_now();
         let old = values
             .into_iter()
             .filter(|(_, epoch)| !policy.is_correctable(*epoch, now))
@@ -210,9 +214,10 @@ impl Ledger {
     }
 
     fn if_begun(&self, terms: &Terms, epoch: Epoch) -> BTreeSet<AssetId> {
-        match epoch <= self.epoch_now() {
-            true => self.counterparties(sides(terms), epoch),
-            false => BTreeSet::new(),
+        if epoch <= self.epoch_now() {
+            self.counterparties(sides(terms), epoch)
+        } else {
+            BTreeSet::new()
         }
     }
 

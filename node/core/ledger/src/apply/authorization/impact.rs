@@ -242,7 +242,10 @@ impl Ledger {
                 impact.from = self.epoch_after(self.notice_of(id));
             }
             match record.revived_from(impact.from) {
-                Some(end) => (impact.from, impact.is_dated) = (end, true),
+                Some(end) => {
+                    impact.from = end;
+                    impact.is_dated = true;
+                }
                 None if is_own && record.served_since(impact.from) => {}
                 // Ending a contract with another party is a right that the contract itself gives.
                 None => return None,
@@ -277,10 +280,8 @@ impl Ledger {
         };
         match impact.kind {
             Kind::Trade(new) if !new.is_firm() => {
-                let ((best, _), joins) = (
-                    new.priorities_since(impact.from),
-                    self.fits_its_pool(new, impact.from),
-                );
+                let (best, _) = new.priorities_since(impact.from);
+                let joins = self.fits_its_pool(new, impact.from);
                 touched.retain(|old| {
                     // A pool's new customer only adds to what its suppliers sell, and the reverse.
                     let is_opposite = old.owner == new.owner

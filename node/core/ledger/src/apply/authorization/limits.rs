@@ -39,10 +39,8 @@ impl Ledger {
                 self.check_size(author, &[terms])
             }
             Action::AddContracts { contracts } => {
-                let (all, prefixes) = (
-                    Vec::from_iter(contracts.iter().map(|item| &item.terms)),
-                    self.operated_prefixes(),
-                );
+                let all = Vec::from_iter(contracts.iter().map(|item| &item.terms));
+                let prefixes = self.operated_prefixes();
                 for (terms, place) in all.iter().zip(0..) {
                     self.check_id(author, terms, &prefixes)
                         .map_err(|why| why.of_item(place))?;

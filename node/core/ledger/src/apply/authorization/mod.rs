@@ -94,9 +94,10 @@ impl Ledger {
         let is_admin = self.access.admins.contains(signer);
         if self.access.is_unrestricted(signer) {
             let needs_admin = is_admin_action(action) || self.changes_billed_terms(action);
-            return match needs_admin && !genesis.development && !is_admin {
-                true => Err(Refusal::NotAdmin {}),
-                false => Ok(alone),
+            return if needs_admin && !genesis.development && !is_admin {
+                Err(Refusal::NotAdmin {})
+            } else {
+                Ok(alone)
             };
         }
         let earlier = self
@@ -134,9 +135,10 @@ impl Ledger {
             protected.required,
             protected.deferring,
         ];
-        match is_admin || needed.iter().flatten().any(concerned) || self.can_attest_move(signer, action) {
-            true => self.decide(&author, action, digest, &signers),
-            false => Err(refusal),
+        if is_admin || needed.iter().flatten().any(concerned) || self.can_attest_move(signer, action) {
+            self.decide(&author, action, digest, &signers)
+        } else {
+            Err(refusal)
         }
     }
 
@@ -149,7 +151,8 @@ impl Ledger {
             .iter()
             .filter(|(_, pending)| pending.expires >= self.now);
         open.map(|(digest, pending)| {
-            let (action, signers) = (pending.action(), pending.signers().copied().collect());
+            let action = pending.action();
+            let signers = pending.signers().copied().collect();
             let decision = self
                 .author(action, &signers)
                 .map(|author| self.decide(&author, action, digest, &signers));
@@ -192,7 +195,8 @@ impl Ledger {
             };
             parties.into_iter().filter(|party| !signed(party)).collect()
         };
-        let (mut parties, admins) = (unsigned(needs.sides), self.missing_admins(signers));
+        let mut parties = unsigned(needs.sides);
+        let admins = self.missing_admins(signers);
         let is_deferred = self.deferred_until(digest).is_some();
         parties.extend(protected.required);
         if is_deferred {

@@ -47,7 +47,8 @@ impl Ledger {
         action: &Action,
         signers: &BTreeSet<PublicKey>,
     ) -> Protected {
-        let (mut protected, next) = (Protected::default(), self.epoch_after(0));
+        let mut protected = Protected::default();
+        let next = self.epoch_after(0);
         if !self.has_safeguards() || signers.iter().any(|key| self.can_attest_move(key, action)) {
             return protected;
         }

@@ -73,7 +73,8 @@ impl Ledger {
         let existing = LazyCell::new(|| self.non_firm_sides());
         let changed = overlay.rules.keys().chain(overlay.sides.keys());
         let mut open = Vec::from_iter(changed.filter_map(|id| self.assets.handle(id.as_str())));
-        let (mut seen, mut exposed) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut exposed = Vec::new();
         while let Some(asset) = open.pop() {
             if !seen.insert(asset) {
                 continue;
@@ -132,7 +133,8 @@ impl Ledger {
 
     /// Whether `contract_above` would refuse the member. The overlay may have a cycle, because it isn't validated yet.
     fn is_below_contract(&self, member: &AssetId, epoch: Epoch, existing: &Sides, overlay: &Overlay) -> bool {
-        let (mut open, mut above) = (vec![member.clone()], BTreeSet::new());
+        let mut open = vec![member.clone()];
+        let mut above = BTreeSet::new();
         while let Some(asset) = open.pop() {
             let mut new = overlay.rules.get(&asset).into_iter().flatten();
             let rule = match new.rfind(|(first, _)| *first <= epoch) {
@@ -153,7 +155,8 @@ impl Ledger {
 
     /// Adds a single action, if it can link assets or make a contract valid. Without a date, it applies from the next epoch.
     fn add_change(&self, overlay: &mut Overlay, action: &Action, items: Items) {
-        let (next, all) = (self.epoch_after(0), items == Items::All);
+        let next = self.epoch_after(0);
+        let all = items == Items::All;
         let mut add_rule = |asset: &AssetId, first: Epoch, rule: &Rule| {
             overlay
                 .rules

@@ -23,7 +23,8 @@ pub struct Disclosure {
 impl Ledger {
     /// The disclosure of an open, non-firm proposal. It reveals nothing about the other side, which didn't ask for the proposal.
     pub fn disclosure(&self, id: &ContractId) -> Option<Disclosure> {
-        let (record, agreement) = (self.contracts.named(id)?, self.access.agreement(id)?);
+        let record = self.contracts.named(id)?;
+        let agreement = self.access.agreement(id)?;
         if !self.has_safeguards()
             || record.is_firm()
             || record.contract.status != Status::Proposed
@@ -31,14 +32,13 @@ impl Ledger {
         {
             return None;
         }
-        let (side, since) = (
-            self.proposing_side(record)?,
-            record.contract.terms.valid_from.unwrap_or_default(),
-        );
+        let side = self.proposing_side(record)?;
+        let since = record.contract.terms.valid_from.unwrap_or_default();
         let reach = self.reach(around([side]).collect(), since, |assets| {
             self.one_operates([&agreement.proposal.signer], assets)
         });
-        let (sells, (_, priority)) = (record.roles()[0] == side, record.priorities_since(since));
+        let sells = record.roles()[0] == side;
+        let (_, priority) = record.priorities_since(since);
         let rules = reach.iter().filter_map(|asset| {
             self.assets
                 .links_within(*asset, (since.get(), EPOCHS))
@@ -113,10 +113,8 @@ impl Ledger {
             _ => Vec::new(),
         };
         let sides = new.iter().flat_map(|(terms, _)| [&terms.asset, &terms.partner]);
-        let (start, next) = (
-            around(sides.filter_map(|side| self.assets.handle(side.as_str()))),
-            self.epoch_after(0),
-        );
+        let start = around(sides.filter_map(|side| self.assets.handle(side.as_str())));
+        let next = self.epoch_after(0);
         let reach = self.reach(start.collect(), next, |_| true);
         let rivals = self.contracts.ppas().filter(|record| {
             record.status_in(next) != Status::Cancelled

@@ -49,7 +49,8 @@ impl Ledger {
             let links = self.assets.links_within(asset, (since.get(), EPOCHS));
             links.into_iter().flat_map(|(links, _)| links.upstreams())
         };
-        let (mut seen, mut reached) = (BTreeSet::new(), BTreeSet::new());
+        let mut seen = BTreeSet::new();
+        let mut reached = BTreeSet::new();
         while let Some((asset, way)) = open.pop() {
             if asset == ROOT_HANDLE || !seen.insert((asset, way)) {
                 continue;

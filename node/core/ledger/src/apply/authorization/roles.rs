@@ -89,13 +89,14 @@ impl Ledger {
                 .iter()
                 .try_for_each(|allowance| meters(&allowance.meter)),
             Action::SealEpoch { epoch, under: None } if self.is_node(key) => {
-                match self
+                if self
                     .access
                     .policy
                     .is_some_and(|policy| policy.is_due(*epoch, self.epoch_now()))
                 {
-                    true => Ok(()),
-                    false => Err(Refusal::NotDue { epoch: *epoch }),
+                    Ok(())
+                } else {
+                    Err(Refusal::NotDue { epoch: *epoch })
                 }
             }
             Action::SealEpoch { epoch, under } => {
@@ -108,10 +109,13 @@ impl Ledger {
             Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => {
                 operates(asset).and_then(|()| self.require_ended(*epoch))
             }
-            Action::Approve { asset, .. } => match self.audits(key, asset) {
-                true => Ok(()),
-                false => Err(Refusal::NotAuditor { asset: asset.clone() }),
-            },
+            Action::Approve { asset, .. } => {
+                if self.audits(key, asset) {
+                    Ok(())
+                } else {
+                    Err(Refusal::NotAuditor { asset: asset.clone() })
+                }
+            }
             Action::Grant { grant } | Action::Revoke { grant } if grant.role.is_granted_by_operator() => {
                 self.require_on(key, Role::Operator, &grant.scope)
             }
@@ -162,12 +166,13 @@ impl Ledger {
     }
 
     fn require_on(&self, key: &PublicKey, role: Role, scope: &Scope) -> Result<(), Refusal> {
-        match self.access.holds_on(key, role, scope) {
-            true => Ok(()),
-            false => Err(Refusal::MissingRole {
+        if self.access.holds_on(key, role, scope) {
+            Ok(())
+        } else {
+            Err(Refusal::MissingRole {
                 role,
                 scope: scope.clone(),
-            }),
+            })
         }
     }
 
@@ -184,9 +189,10 @@ impl Ledger {
 
     fn require_ended(&self, epoch: Epoch) -> Result<(), Refusal> {
         let now = self.epoch_now();
-        match epoch < now {
-            true => Ok(()),
-            false => Err(Refusal::EpochNotEnded { epoch, now }),
+        if epoch < now {
+            Ok(())
+        } else {
+            Err(Refusal::EpochNotEnded { epoch, now })
         }
     }
 
@@ -194,9 +200,10 @@ impl Ledger {
     fn contract_of_party(&self, key: &PublicKey, id: &ContractId) -> Result<&Terms, Refusal> {
         let terms = &self.contracts.get(self.contracts.known(id)?).contract.terms;
         let operates = |side| self.access.holds(key, Role::Operator, side);
-        match operates(&terms.asset) || operates(&terms.partner) {
-            true => Ok(terms),
-            false => Err(Refusal::NotAParty { contract: id.clone() }),
+        if operates(&terms.asset) || operates(&terms.partner) {
+            Ok(terms)
+        } else {
+            Err(Refusal::NotAParty { contract: id.clone() })
         }
     }
 }

@@ -13,9 +13,10 @@ impl Ledger {
     #[doc(hidden)]
     pub fn outcome_of_retry(&self, envelope: &Envelope) -> Option<(Outcome, bool)> {
         let known = self.nonces.entries().get(&envelope.id())?;
-        Some(match known.action == envelope.action_digest() {
-            true => (known.outcome.to_outcome(), envelope.not_after > known.not_after),
-            false => (Refusal::NonceReused {}.into(), false),
+        Some(if known.action == envelope.action_digest() {
+            (known.outcome.to_outcome(), envelope.not_after > known.not_after)
+        } else {
+            (Refusal::NonceReused {}.into(), false)
         })
     }
 

@@ -283,7 +283,8 @@ impl<'a> Tally<'a> {
     }
 
     fn orders(&mut self, list: &OrderList) {
-        let (ledger, epoch) = (self.ledger, list.epoch);
+        let ledger = self.ledger;
+        let epoch = list.epoch;
         let mut bytes = match ledger.markets.list(&list.market, &list.asset, epoch) {
             Some(old) if list.orders.len() <= old.orders.len() => return,
             Some(old) => LISTED * (list.orders.len() - old.orders.len()) as u64,
@@ -344,15 +345,14 @@ impl<'a> Tally<'a> {
         self.cost.expected += expected;
         self.cost.epochs.entry(epoch).or_insert_with(|| {
             let book = self.ledger.epochs.get(&epoch);
-            let opening = match self.ledger.budgets.shares.contains_key(&(epoch, *self.key)) {
-                true => 0,
+            let opening = if self.ledger.budgets.shares.contains_key(&(epoch, *self.key)) {
+                0
+            } else {
                 // One late value keeps a whole epoch in memory.
-                false => {
-                    OPEN_EPOCH
-                        + book
-                            .filter(|book| is_closed(book))
-                            .map_or(0, |book| of_book(book))
-                }
+                OPEN_EPOCH
+                    + book
+                        .filter(|book| is_closed(book))
+                        .map_or(0, |book| of_book(book))
             };
             self.cost.expected += opening;
             Before {
@@ -415,7 +415,8 @@ impl<'a> Tally<'a> {
 
     fn reading(&mut self, meter: &'a AssetId, time: Timestamp, reading: Wh) {
         self.asset(meter);
-        let (ledger, epoch_ms) = (self.ledger, self.ledger.epoch_ms().unwrap_or(1).max(1));
+        let ledger = self.ledger;
+        let epoch_ms = self.ledger.epoch_ms().unwrap_or(1).max(1);
         let Some(last) = ledger
             .last_reading(meter)
             .filter(|last| last.precedes(time, reading))

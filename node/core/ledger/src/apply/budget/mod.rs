@@ -108,7 +108,8 @@ impl Ledger {
         if !self.has_budget(author, action) {
             return Ok(None);
         }
-        let (cost, now) = (self.cost(author, action), self.epoch_now());
+        let cost = self.cost(author, action);
+        let now = self.epoch_now();
         let horizon = now
             .get()
             .saturating_add(self.limit(Some(author), Limit::HorizonEpochs));
@@ -130,10 +131,8 @@ impl Ledger {
             _ => budget,
         };
         let usage = self.usage(author);
-        let (used, needed) = (
-            usage.stored + usage.unsealed,
-            (cost.stored + cost.expected).saturating_sub(cost.freed),
-        );
+        let used = usage.stored + usage.unsealed;
+        let needed = (cost.stored + cost.expected).saturating_sub(cost.freed);
         if used + needed <= most || (needed == 0 && cost.epochs.is_empty()) {
             return Ok(Some(cost));
         }
@@ -141,9 +140,10 @@ impl Ledger {
         let due = self
             .unsealed_shares(author)
             .take_while(|(epoch, _)| is_due(*epoch));
-        Err(match used + needed - most <= due.map(|(_, bytes)| bytes).sum() {
-            true => Refusal::AwaitingSeals { used, needed, budget },
-            false => Refusal::OverBudget { used, needed, budget },
+        Err(if used + needed - most <= due.map(|(_, bytes)| bytes).sum() {
+            Refusal::AwaitingSeals { used, needed, budget }
+        } else {
+            Refusal::OverBudget { used, needed, budget }
         })
     }
 
@@ -222,14 +222,16 @@ impl Ledger {
         }
         let level = self.usage(key).outcomes + cost::of_outcome(outcome);
         let account = self.budgets.accounts.entry(*key).or_default();
-        (account.outcomes, account.charged) = (level, self.now);
+        account.outcomes = level;
+        account.charged = self.now;
         if let Outcome::EpochSealed { seals, .. } = outcome {
             let mut out = Encoder::new();
             for seal in seals.iter() {
                 seal.asset.encode(&mut out);
                 seal.version.encode(&mut out);
             }
-            let (list, recent) = (digest("seal-list", out.as_bytes()), &mut account.seal_lists);
+            let list = digest("seal-list", out.as_bytes());
+            let recent = &mut account.seal_lists;
             if !recent.contains(&list) {
                 account.outcomes += cost::LISTED_SEAL * seals.len() as u64;
             }

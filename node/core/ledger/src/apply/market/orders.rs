@@ -28,7 +28,8 @@ impl Ledger {
         signature: &Signature,
     ) -> Result<Outcome, Refusal> {
         self.contract_sides.update(&self.contracts);
-        let (mut earlier, mut checked) = (Earlier::default(), Vec::with_capacity(lists.len()));
+        let mut earlier = Earlier::default();
+        let mut checked = Vec::with_capacity(lists.len());
         for (position, list) in (0..).zip(lists) {
             let result = self.check_list(list, &mut earlier);
             checked.push(result.map_err(|why| Refusal::from(why).of_list(position, lists.len()))?);
@@ -53,7 +54,9 @@ impl Ledger {
         list: &'a OrderList,
         earlier: &mut Earlier<'a>,
     ) -> Result<(MarketTerms, Timestamp), MarketRefusal> {
-        let (market, asset, epoch) = (&list.market, &list.asset, list.epoch);
+        let market = &list.market;
+        let asset = &list.asset;
+        let epoch = list.epoch;
         self.markets.check_member(market, asset)?;
         let (terms, gate_at) = self.check_open(market, epoch)?;
         if !earlier.assets.insert((asset, epoch)) {
@@ -81,14 +84,16 @@ impl Ledger {
         let stored = self.markets.book(market, epoch).map_or(0, |book| book.orders);
         let size = earlier.sizes.entry((market, epoch)).or_insert(stored);
         *size = *size + list.orders.len() as u64 - replaced.len() as u64;
-        match *size > MAX_ORDERS as u64 {
-            true => Err(MarketRefusal::BookFull { epoch }),
-            false => Ok((terms, gate_at)),
+        if *size > MAX_ORDERS as u64 {
+            Err(MarketRefusal::BookFull { epoch })
+        } else {
+            Ok((terms, gate_at))
         }
     }
 
     fn check_open(&self, market: &AssetId, epoch: Epoch) -> Result<(MarketTerms, Timestamp), MarketRefusal> {
-        let (known, now) = (self.markets.known(market)?, self.now);
+        let known = self.markets.known(market)?;
+        let now = self.now;
         let gate_at = self
             .gate_at(market, epoch)
             .filter(|_| !known.voided.contains(&epoch));
@@ -102,9 +107,10 @@ impl Ledger {
             });
         };
         let last = self.epoch_now().get().saturating_add(terms.horizon);
-        match epoch.get() > last {
-            true => Err(MarketRefusal::BeyondHorizon { epoch, last }),
-            false => Ok((*terms, gate_at)),
+        if epoch.get() > last {
+            Err(MarketRefusal::BeyondHorizon { epoch, last })
+        } else {
+            Ok((*terms, gate_at))
         }
     }
 

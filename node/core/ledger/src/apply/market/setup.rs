@@ -55,7 +55,8 @@ impl Ledger {
         listed: &[AssetId],
     ) -> Result<Outcome, Refusal> {
         let market = self.markets.known(id)?;
-        let (mut assets, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut assets = Vec::new();
+        let mut seen = BTreeSet::new();
         for asset in listed {
             if *asset == *ROOT {
                 return Err(Refusal::RootIsNoParty {});

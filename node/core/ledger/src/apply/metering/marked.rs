@@ -61,7 +61,8 @@ impl Ledger {
             .map(|total| (&total.meter, total.epoch, &total.label))
             .collect();
         for (total, fed_in) in marked(totals, flows) {
-            let (meter, epoch) = (&total.meter, total.epoch);
+            let meter = &total.meter;
+            let epoch = total.epoch;
             let Some(last) = self.last_reading(meter) else {
                 continue;
             };

@@ -67,7 +67,8 @@ impl Ledger {
         if *meter == *ROOT {
             return Err(Refusal::RootIsNoMeter {});
         }
-        let (handle, direction) = (self.assets.known(meter)?, MeterDirection::uniform(fed_in));
+        let handle = self.assets.known(meter)?;
+        let direction = MeterDirection::uniform(fed_in);
         self.safeguards.directions.insert(handle, direction);
         work.event(Event::DirectionSet {
             meter: meter.clone(),
@@ -91,7 +92,8 @@ impl Ledger {
         let Some(last) = self.last_reading(meter) else {
             return Err(Refusal::NoReading { meter: meter.clone() });
         };
-        let (time, earliest) = (time.unwrap_or(self.now), last.time);
+        let time = time.unwrap_or(self.now);
+        let earliest = last.time;
         if !(earliest..=self.now.plus(AHEAD_MS)).contains(&time) {
             return Err(Refusal::ExchangeTime { earliest });
         }

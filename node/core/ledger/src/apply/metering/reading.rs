@@ -23,7 +23,8 @@ impl Ledger {
         let out_of_range = |figure: &str| Refusal::OutOfRange {
             figure: figure.to_owned(),
         };
-        let (time, epoch_ms) = (time.unwrap_or(self.now), self.epoch_ms().unwrap_or(1).max(1));
+        let time = time.unwrap_or(self.now);
+        let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
         if *meter == *ROOT {
             return Err(Refusal::RootIsNoMeter {});
         }
@@ -45,7 +46,8 @@ impl Ledger {
         let since = Epoch::new(last.map_or(time, |last| last.time).get() / epoch_ms).unwrap_or_default();
         if let Some(last) = &last {
             if !last.precedes(time, reading) {
-                let (consumption, co2eq) = (Wh::ZERO, GramsCo2::ZERO);
+                let consumption = Wh::ZERO;
+                let co2eq = GramsCo2::ZERO;
                 let unchanged = Reading {
                     consumption,
                     co2eq,
@@ -70,9 +72,10 @@ impl Ledger {
                 |before: Wh, more: i128| Wh::new(before.wide() + more).map_err(|_| out_of_range("reading"));
             next.by_day = sum(last.by_day, by_day)?;
             next.by_night = sum(last.by_night, by_night)?;
-            let (consumption, co2eq) = match last.stage {
-                true => (last.consumption, last.co2eq.wide()),
-                false => (Wh::ZERO, 0),
+            let (consumption, co2eq) = if last.stage {
+                (last.consumption, last.co2eq.wide())
+            } else {
+                (Wh::ZERO, 0)
             };
             next.consumption = sum(consumption, by_day + by_night)?;
             let more: i128 = settlements.iter().map(|settlement| settlement.co2eq.wide()).sum();

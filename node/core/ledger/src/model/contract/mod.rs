@@ -343,7 +343,8 @@ impl Record {
     /// The parts of a range of epochs in which the contract is served.
     pub fn served_within(&self, epochs: Range<u64>) -> impl Iterator<Item = Range<u64>> {
         let valid = self.contract.terms.validity();
-        let (first, end) = (epochs.start.max(valid.start), epochs.end.min(valid.end));
+        let first = epochs.start.max(valid.start);
+        let end = epochs.end.min(valid.end);
         let constant =
             (self.history.is_none() && first < end).then_some((&self.contract.status, (first, end)));
         let dated = self.history.iter().flat_map(move |history| {

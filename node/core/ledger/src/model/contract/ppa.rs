@@ -113,8 +113,10 @@ impl<'a> Ppa<'a> {
 
     /// The PPA under its own id, with the status, priority, price and energy of an epoch.
     pub fn as_of(self, epoch: Epoch) -> Contract {
-        let (mut contract, version) = (self.first.as_of(epoch), self.terms_in(epoch));
-        (contract.terms.price, contract.terms.energy) = (version.price, version.energy);
+        let mut contract = self.first.as_of(epoch);
+        let version = self.terms_in(epoch);
+        contract.terms.price = version.price;
+        contract.terms.energy = version.energy;
         contract
     }
 
@@ -179,9 +181,10 @@ impl Contracts {
 
     /// The number of a version's PPA.
     pub(crate) fn ppa_of(&self, version: u32) -> u32 {
-        match self.has_versions() {
-            true => *self.firsts.at(self.get(version).age as usize),
-            false => version,
+        if self.has_versions() {
+            *self.firsts.at(self.get(version).age as usize)
+        } else {
+            version
         }
     }
 

@@ -49,7 +49,8 @@ impl Ledger {
 
     /// Step 1: finds the open assets and all assets that sealing them can affect.
     fn concerned(&self, epoch: Epoch, scope: Option<&BTreeSet<Handle>>) -> Vec<Handle> {
-        let (mut members, mut seen) = (Vec::new(), RadixMap::<()>::default());
+        let mut members = Vec::new();
+        let mut seen = RadixMap::<()>::default();
         let mut stack: Vec<Handle> = self
             .epochs
             .get(&epoch)
@@ -180,7 +181,8 @@ impl Queue {
             });
         }
         for place in 0..members.len() {
-            let (upstreams, partners) = (members[place].upstreams.clone(), members[place].partners.clone());
+            let upstreams = members[place].upstreams.clone();
+            let partners = members[place].partners.clone();
             for rank in &links[upstreams] {
                 members[*rank as usize].below += 1;
             }
@@ -233,7 +235,8 @@ impl Queue {
     pub(crate) fn done(&mut self, rank: Rank) {
         let member = &mut self.members[rank as usize];
         member.done = true;
-        let (upstreams, partners) = (member.upstreams.clone(), member.partners.clone());
+        let upstreams = member.upstreams.clone();
+        let partners = member.partners.clone();
         for link in upstreams {
             self.count_off(link, |upstream| &mut upstream.below);
         }

@@ -131,10 +131,8 @@ impl Ledger {
         let counting = given
             .map(|given| record.audit.counting(given))
             .unwrap_or_default();
-        let (have, want) = (
-            u32::try_from(counting.len()).unwrap_or(u32::MAX),
-            record.audit.approvals,
-        );
+        let have = u32::try_from(counting.len()).unwrap_or(u32::MAX);
+        let want = record.audit.approvals;
         if have < want {
             return Err(Refusal::ApprovalMissing {
                 asset: record.id.clone(),
@@ -226,7 +224,8 @@ impl Ledger {
             sealed,
             frontier,
         } = closed;
-        let (id, seal) = (seal.id(), Arc::new(seal));
+        let id = seal.id();
+        let seal = Arc::new(seal);
         let leaf = u32::try_from(work.seals.len()).unwrap_or(u32::MAX);
         work.seals.push(digest);
         let book = self.book_mut(epoch);

@@ -70,7 +70,8 @@ impl Partners for LedgerPartners<'_> {
         if self.turns_left > 0
             && let Some(stored) = self.ledger.stored(self.owner, statement)
         {
-            let (energy, co2) = (statement.energy.wide(), statement.co2eq.wide());
+            let energy = statement.energy.wide();
+            let co2 = statement.co2eq.wide();
             self.shift(stored.from, -energy, -co2);
             self.shift(stored.to, energy, co2);
         }

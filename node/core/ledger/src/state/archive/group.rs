@@ -148,9 +148,10 @@ impl Groups {
             files.len() == part.slices.len() && files.iter().zip(&part.slices).all(inside)
         };
         let valid = |epoch: &Epoch| groups.of(*epoch).is_some_and(fits);
-        match groups.parts.keys().all(valid) {
-            true => Ok(groups),
-            false => Err(inconsistent("groups of archived epochs")),
+        if groups.parts.keys().all(valid) {
+            Ok(groups)
+        } else {
+            Err(inconsistent("groups of archived epochs"))
         }
     }
 }

@@ -43,7 +43,8 @@ impl Ledger {
 
     /// Searches the components of these assets, by the rules and contracts of all epochs. `None` if that is too much work.
     fn activity_around(&self, mut found: Vec<Handle>) -> Option<Activity> {
-        let (mut activity, mut is_member) = (Activity::default(), vec![false; self.assets.records().len()]);
+        let mut activity = Activity::default();
+        let mut is_member = vec![false; self.assets.records().len()];
         for _ in 0..MOST_PASSES {
             while let Some(asset) = found.pop() {
                 if asset == ROOT_HANDLE || std::mem::replace(&mut is_member[asset as usize], true) {

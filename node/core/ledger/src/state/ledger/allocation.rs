@@ -51,7 +51,8 @@ impl Ledger {
         for record in self.clearings_in(epoch) {
             let market = self.assets.known(&record.cleared.clearing.market)?;
             for fill in record.cleared.trades() {
-                let (member, energy) = (self.assets.known(&fill.asset)?, fill.bought - fill.sold);
+                let member = self.assets.known(&fill.asset)?;
+                let energy = fill.bought - fill.sold;
                 let sides = if energy < 0 {
                     [member, market]
                 } else {

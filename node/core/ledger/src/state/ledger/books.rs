@@ -58,7 +58,8 @@ impl Ledger {
 
     /// The Merkle frontier over an asset's whole journal in an epoch that is in memory.
     pub(crate) fn frontier_of(&mut self, asset: Handle, epoch: Epoch) -> Frontier {
-        let (assets, contracts) = (self.assets.records(), self.contracts.records());
+        let assets = self.assets.records();
+        let contracts = self.contracts.records();
         let hashed = |book: &Arc<Book>| book.frontier(epoch, asset, assets, contracts, &mut self.leaves);
         self.epochs.get(&epoch).map(hashed).unwrap_or_default()
     }
@@ -85,7 +86,8 @@ impl Ledger {
         self.assets.booked(stored.from, stored.id.index);
         self.assets.booked(stored.to, stored.id.index);
         let book = Arc::make_mut(self.epochs.entry(epoch));
-        let (assets, contracts) = (self.assets.records(), self.contracts.records());
+        let assets = self.assets.records();
+        let contracts = self.contracts.records();
         if self.leaves.is_enabled() {
             // The whole epoch is being sealed, which hashes each journal in its turn.
             book.put(stored);
@@ -182,9 +184,10 @@ impl Ledger {
     /// The leaves of a block, for a seal of `epoch`.
     pub(crate) fn leaves(&self, index: u64, epoch: Epoch) -> Option<&[Digest]> {
         let block = self.chain.blocks.get(&index)?;
-        match block.seals.is_empty() {
-            false => Some(&block.seals),
-            true => Some(&self.archive.cached(epoch)?.blocks.get(&index)?.1),
+        if block.seals.is_empty() {
+            Some(&self.archive.cached(epoch)?.blocks.get(&index)?.1)
+        } else {
+            Some(&block.seals)
         }
     }
 

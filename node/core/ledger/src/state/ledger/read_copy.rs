@@ -63,7 +63,8 @@ impl Ledger {
         let Body::Envelopes { envelopes } = &entry.body else {
             return false;
         };
-        let (mut work, mut copied) = (0, 0);
+        let mut work = 0;
+        let mut copied = 0;
         for envelope in envelopes {
             let Action::SealEpoch { epoch, under } = &envelope.action else {
                 continue;
@@ -71,9 +72,10 @@ impl Ledger {
             let book = self.epochs.get(epoch);
             let open = book.map_or(0, |book| book.open.len());
             // Without a cached allocation every contract is visited, even if nothing is open.
-            let contracts = match self.allocations.has_newest(*epoch) {
-                true => 0,
-                false => self.contracts.firsts().len(),
+            let contracts = if self.allocations.has_newest(*epoch) {
+                0
+            } else {
+                self.contracts.firsts().len()
             };
             let sealed = match under.as_ref().and_then(|top| self.assets.handle(top.as_str())) {
                 Some(top) => open.min(self.subtree(top, *epoch).len()),

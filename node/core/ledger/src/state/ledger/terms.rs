@@ -111,7 +111,8 @@ impl Ledger {
         let dated = handle.flat_map(|handle| self.assets.links_within(handle, (0, EPOCHS)));
         dated
             .map(|(links, (first, _))| {
-                let (from, to) = (links.from().map(name), links.to().map(name));
+                let from = links.from().map(name);
+                let to = links.to().map(name);
                 (first, Rule { from, to })
             })
             .collect()

@@ -32,7 +32,8 @@ pub(super) fn svg(days: &[Day]) -> String {
             .max()
             .unwrap_or(0)
     };
-    let (drawn, fed_in) = (most(0), most(2));
+    let drawn = most(0);
+    let fed_in = most(2);
     let Some(frame) = Frame::new(drawn.into(), fed_in.into()) else {
         return String::new();
     };
@@ -40,7 +41,8 @@ pub(super) fn svg(days: &[Day]) -> String {
     let mut out = frame.open(&SERIES[..if fed_in > 0 { 4 } else { 2 }]);
     let slot = WIDTH / i64::try_from(days.len().max(7)).unwrap_or(WIDTH);
     for (day, place) in days.iter().zip(0_i64..) {
-        let (middle, wh) = (LEFT + place * slot + slot / 2, parts(day));
+        let middle = LEFT + place * slot + slot / 2;
+        let wh = parts(day);
         let tops = [wh[0], wh[0] + wh[1], 0, -wh[2]];
         for (((name, colour), top), wh) in SERIES.into_iter().zip(tops).zip(wh).filter(|(_, wh)| *wh > 0) {
             out += &format!(

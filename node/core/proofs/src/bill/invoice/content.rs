@@ -121,7 +121,9 @@ fn rows_v1(invoice: &Invoice, letterhead: &Letterhead) -> Vec<Vec<String>> {
 
 /// The entries of one month, and their VAT. Those of an earlier month come below a heading.
 fn month_rows(invoice: &Invoice, entries: &[Entry], letterhead: &Letterhead) -> Vec<Vec<String>> {
-    let (mut rows, mut groups, decimals) = (Vec::new(), BTreeMap::<_, [i64; 2]>::new(), invoice.decimals());
+    let mut rows = Vec::new();
+    let mut groups = BTreeMap::<_, [i64; 2]>::new();
+    let decimals = invoice.decimals();
     let Entry { month, amends, .. } = &entries[0];
     let is_correction = *month != invoice.month;
     if is_correction {
@@ -145,7 +147,8 @@ fn month_rows(invoice: &Invoice, entries: &[Entry], letterhead: &Letterhead) -> 
         rows.push(vec![text, energy, price, rate, net]);
         if entry.line.vat_rate != 0 || entry.vat != 0 {
             let [base, vat] = groups.entry(entry.line.vat_group()).or_default();
-            (*base, *vat) = (*base + entry.line.amount, *vat + entry.vat);
+            *base += entry.line.amount;
+            *vat += entry.vat;
         }
     }
     for ((is_sale, rate), sums) in groups {
@@ -177,12 +180,13 @@ fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
         Item::MonthlyFee => (String::new(), "month"),
         _ => (kwh(line.energy), "kWh"),
     };
-    let price = match line.is_mean_price {
-        true => format!(
+    let price = if line.is_mean_price {
+        format!(
             "on average {} per {unit}",
             short(line.price / 100 + line.price % 100 / 50, 4, 4)
-        ),
-        false => format!("{} per {unit}", short(line.price, 6, decimals)),
+        )
+    } else {
+        format!("{} per {unit}", short(line.price, 6, decimals))
     };
     [
         text,
@@ -265,7 +269,8 @@ pub(super) fn notes(invoice: &Invoice) -> Vec<Block> {
                 .iter()
                 .map(|gap| days(&gap.first_day, &gap.last_day))
                 .collect();
-            let (meter, plural) = (&of_meter[0].meter, if count == 1 { "" } else { "s" });
+            let meter = &of_meter[0].meter;
+            let plural = if count == 1 { "" } else { "s" };
             notes.push(format!(
                 "Values of your meter {meter} are {state}: {} ({count} quarter-hour{plural}).",
                 when.join(", ")

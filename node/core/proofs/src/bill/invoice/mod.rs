@@ -70,9 +70,10 @@ pub fn number_of_page(page: &str) -> Option<&str> {
 
 /// The document's type, as its title names it.
 fn kind(invoice: &Invoice) -> &'static str {
-    match invoice.details.is_some() && invoice.total < 0 {
-        true => "Credit note",
-        false => "Invoice",
+    if invoice.details.is_some() && invoice.total < 0 {
+        "Credit note"
+    } else {
+        "Invoice"
     }
 }
 

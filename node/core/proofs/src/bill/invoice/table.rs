@@ -11,10 +11,8 @@ pub fn csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
     let mut out =
         "kind,invoice,member,name,iban,month,currency,energy,fees,vat,rounding,total\r\n".to_owned();
     let mut add = |kind: &str, texts: [&str; 4], invoice: &Invoice, cents: [i64; 5]| {
-        let (texts, amounts) = (
-            texts.map(text).join(","),
-            cents.map(|units| amount(units, invoice.decimals())).join(","),
-        );
+        let texts = texts.map(text).join(",");
+        let amounts = cents.map(|units| amount(units, invoice.decimals())).join(",");
         out += &format!(
             "{kind},{texts},{},{},{amounts}\r\n",
             invoice.month,
@@ -57,12 +55,13 @@ pub fn csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
 pub fn lines_csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
     let mut out = "document,invoice,issued,member,name,currency,kind,month,amends,meters,first_day,last_day,item,partner,kwh,price,vat_percent,net,vat,gross\r\n".to_owned();
     for (invoice, letterhead) in invoices {
-        let (document, number) = match is_draft {
-            true => ("draft".to_owned(), ""),
-            false => (
+        let (document, number) = if is_draft {
+            ("draft".to_owned(), "")
+        } else {
+            (
                 kind(invoice).to_lowercase().replace(' ', "_"),
                 invoice.number.as_str(),
-            ),
+            )
         };
         let issued = jiff::civil::Date::strptime("%d %B %Y", &letterhead.date).map(|date| date.to_string());
         let name = letterhead.recipient.first().unwrap_or(&invoice.member);

@@ -182,7 +182,8 @@ fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
         ..dated
     });
     for span in &part.remarks {
-        let (id, note) = (&epochs(span.first, span.last), &span.remark.words());
+        let id = &epochs(span.first, span.last);
+        let note = &span.remark.words();
         add(Row {
             kind: "epochs",
             from: &span.from,

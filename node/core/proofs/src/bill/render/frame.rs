@@ -47,7 +47,8 @@ impl Frame {
             );
         }
         for line in -self.below..=self.above {
-            let (y, colour) = (self.y(line * self.step), if line == 0 { "#111" } else { "#ddd" });
+            let y = self.y(line * self.step);
+            let colour = if line == 0 { "#111" } else { "#ddd" };
             out += &format!(
                 "<path d=\"M{LEFT} {y}h{WIDTH}\" stroke=\"{colour}\"/><text x=\"{}\" y=\"{}\" text-anchor=\"end\">{}</text>\n",
                 LEFT - 6,

@@ -67,9 +67,10 @@ pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
             corrections.earlier_amount, corrections.earlier_block, corrections.earlier_reference
         )));
         part(&corrections.changes, &mut blocks);
-        due = match corrections.same_period {
-            true => "Amount due beyond the earlier bill",
-            false => "Amount due with corrections",
+        due = if corrections.same_period {
+            "Amount due beyond the earlier bill"
+        } else {
+            "Amount due with corrections"
         };
     }
     if !bill.study {
@@ -175,9 +176,10 @@ pub(super) fn meters(part: &Part) -> Option<Block> {
 }
 
 pub(super) fn epochs(first: u64, last: u64) -> String {
-    match first == last {
-        true => first.to_string(),
-        false => format!("{first} to {last}"),
+    if first == last {
+        first.to_string()
+    } else {
+        format!("{first} to {last}")
     }
 }
 

@@ -147,9 +147,10 @@ impl AnyBalance {
 impl<'de> Deserialize<'de> for AnyBalance {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let fields = Fields::deserialize(from)?;
-        match fields.has_any(&["digest", "version"]) {
-            true => fields.parse().map(Self::Sealed),
-            false => fields.parse().map(Self::Open),
+        if fields.has_any(&["digest", "version"]) {
+            fields.parse().map(Self::Sealed)
+        } else {
+            fields.parse().map(Self::Open)
         }
     }
 }

@@ -61,9 +61,10 @@ pub struct EpochResult {
 impl<'de> Deserialize<'de> for AnySeal {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let fields = Fields::deserialize(from)?;
-        match fields.has_any(&["watermark"]) {
-            true => fields.parse().map(Self::Full),
-            false => fields.parse().map(Self::Brief),
+        if fields.has_any(&["watermark"]) {
+            fields.parse().map(Self::Full)
+        } else {
+            fields.parse().map(Self::Brief)
         }
     }
 }

@@ -19,7 +19,8 @@ pub struct KeyId {
 
 impl From<&PublicKey> for KeyId {
     fn from(key: &PublicKey) -> KeyId {
-        let (x, kid) = (base64url(&key.0), thumbprint(key));
+        let x = base64url(&key.0);
+        let kid = thumbprint(key);
         KeyId { x, kid }
     }
 }

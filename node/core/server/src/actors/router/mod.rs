@@ -133,9 +133,10 @@ impl Router {
 
     /// Drops an epoch from the shadow ledger.
     async fn evicted(&mut self, index: u64, epoch: Epoch) -> Result<(), Gone> {
-        match self.is_known(index) {
-            true => Ok(()),
-            false => self.give(Work::Forget { epoch }).await,
+        if self.is_known(index) {
+            Ok(())
+        } else {
+            self.give(Work::Forget { epoch }).await
         }
     }
 

@@ -105,12 +105,11 @@ fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow
         }),
         Action::UpdateReading { time, .. } if is_refused("time") => {
             let got = time.map_or_else(|| "not given".to_owned(), |time| time.to_string());
-            let expected = match time.is_some_and(|time| time > ledger.now().plus(AHEAD_MS)) {
-                true => format!("at most a day after the ledger's time, which is {}", ledger.now()),
+            let expected = if time.is_some_and(|time| time > ledger.now().plus(AHEAD_MS)) {
+                format!("at most a day after the ledger's time, which is {}", ledger.now())
+            } else {
                 // Only a signed reading gets here: the unsigned route bridges the gap in stages.
-                false => format!(
-                    "at most {MOST_EPOCHS} epochs after the last reading; send readings in between first"
-                ),
+                format!("at most {MOST_EPOCHS} epochs after the last reading; send readings in between first")
             };
             Some((0, "time", got, expected))
         }

@@ -45,9 +45,10 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
         }
     };
     let bytes = collect(body, limit, headers).await?;
-    match is_gzip && !bytes.is_empty() {
-        true => raft::block_in_place_if(bytes.len() > LARGE, || decompress(&bytes, limit)),
-        false => Ok(bytes),
+    if is_gzip && !bytes.is_empty() {
+        raft::block_in_place_if(bytes.len() > LARGE, || decompress(&bytes, limit))
+    } else {
+        Ok(bytes)
     }
 }
 

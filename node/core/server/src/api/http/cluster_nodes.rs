@@ -68,7 +68,8 @@ impl ClusterNodes {
 
     /// The nodes of the cluster file and all voters, by ascending id. Other nodes than this one are left out once they are removed.
     pub(crate) fn current(&self, backend: &dyn Backend) -> Vec<ClusterNode> {
-        let (status, health) = (backend.status(), backend.health());
+        let status = backend.status();
+        let health = backend.health();
         let mut clients = self.clients.lock();
         for (id, api) in &health.joined_apis {
             if clients.get(id).is_none_or(|client| client.address(0) != api) {

@@ -14,9 +14,10 @@ pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
     if is_cross_origin(headers) {
         return Err(ApiError::ForeignPage);
     }
-    match is_prefetch(headers) {
-        true => Err(ApiError::Prefetch),
-        false => Ok(()),
+    if is_prefetch(headers) {
+        Err(ApiError::Prefetch)
+    } else {
+        Ok(())
     }
 }
 

@@ -75,9 +75,10 @@ impl ApiRequest {
             backend: Arc::clone(&state.backend),
             input: Input::parse(content_type, key, fields, body, declared, kind, limits)?,
             cluster_nodes: Arc::clone(&state.cluster_nodes),
-            reader: match state.backend.is_private() {
-                true => Reader::Anonymous,
-                false => Reader::Unrestricted,
+            reader: if state.backend.is_private() {
+                Reader::Anonymous
+            } else {
+                Reader::Unrestricted
             },
             _permit: permit,
         };
@@ -153,9 +154,10 @@ async fn check_adoption(backend: &dyn Backend, action: &Action) -> Result<(), Ap
     backend.barrier().await?;
     let ledger = backend.query();
     let nodes = ledger.unaware_of(rules);
-    match nodes.is_empty() || ledger.rules() >= rules {
-        true => Ok(()),
-        false => Err(ledger::Refusal::RulesUnknownTo { rules, nodes }.into()),
+    if nodes.is_empty() || ledger.rules() >= rules {
+        Ok(())
+    } else {
+        Err(ledger::Refusal::RulesUnknownTo { rules, nodes }.into())
     }
 }
 
@@ -163,9 +165,10 @@ async fn check_adoption(backend: &dyn Backend, action: &Action) -> Result<(), Ap
 async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
     let check = || {
         let ledger = backend.query();
-        match action.ranks_last() && !ledger.has_safeguards() {
-            true => Err(ledger::Refusal::RulesTooOld { needed: 3 }),
-            false => ledger.check_rules(action),
+        if action.ranks_last() && !ledger.has_safeguards() {
+            Err(ledger::Refusal::RulesTooOld { needed: 3 })
+        } else {
+            ledger.check_rules(action)
         }
     };
     if check().is_err() {

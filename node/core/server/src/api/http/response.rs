@@ -126,9 +126,10 @@ impl ApiResponse {
                 return Ok(response);
             }
         };
-        let permit = match done {
-            true => budget.acquire(bytes).await,
-            false => budget.acquire_timeout(bytes).await?,
+        let permit = if done {
+            budget.acquire(bytes).await
+        } else {
+            budget.acquire_timeout(bytes).await?
         };
         let mut chunks = json_writer::chunks(write);
         let first = chunks.next().await.transpose()?;

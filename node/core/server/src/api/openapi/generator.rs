@@ -105,7 +105,8 @@ fn normalize(schema: &mut Schema) {
 }
 
 pub(crate) fn document() -> Value {
-    let (mut paths, mut errors) = (json!({}), Map::new());
+    let mut paths = json!({});
+    let mut errors = Map::new();
     let mut settings = SchemaSettings::draft2020_12().for_serialize();
     settings.definitions_path = "/components/schemas".into();
     settings.transforms = vec![Box::new(RecursiveTransform(normalize))];
@@ -224,7 +225,8 @@ fn operation(
 }
 
 fn body(route: &Route) -> Value {
-    let (mut properties, mut required) = (json!({}), Vec::new());
+    let mut properties = json!({});
+    let mut required = Vec::new();
     for param in route.params {
         properties[param.name] = schema(param.schema);
         properties[param.name]["description"] = param.about.into();

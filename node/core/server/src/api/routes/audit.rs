@@ -40,7 +40,8 @@ fn truncate(part: &mut Part, end: u64) -> std::io::Result<bool> {
             .iter()
             .map(|(index, record)| record.encode(*index).into())
             .collect();
-        (part.content, part.last) = (record::pack(&encoded)?, true);
+        part.content = record::pack(&encoded)?;
+        part.last = true;
     }
     Ok(kept < records.len())
 }
@@ -72,7 +73,8 @@ async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                     .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
                 withheld_from = first_open_order.filter(|_| is_cut);
             }
-            let (content, last) = (ledger::crypto::jws::base64url(&part.content), part.last);
+            let content = ledger::crypto::jws::base64url(&part.content);
+            let last = part.last;
             return Ok(ApiResponse::json(LogChunk {
                 content,
                 last,

@@ -61,7 +61,8 @@ pub(crate) const ROUTES: &[Route] = &[
 pub(super) fn node_status(backend: &dyn Backend) -> Status {
     let status = backend.status();
     let ledger = backend.glance();
-    let (health, key) = (backend.health(), backend.node_key());
+    let health = backend.health();
+    let key = backend.node_key();
     let registry = &health.registry;
     let unreachable = |node| {
         let why = health.unreachable.get(node)?;
@@ -194,14 +195,17 @@ async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let reach = offset.saturating_add(limit + 1);
         let (blocks, len) = {
             let ledger = request.ledger();
-            let blocks = match newest {
-                true => ledger.newest_blocks(from, reach),
-                false => ledger.blocks(from, reach).collect(),
+            let blocks = if newest {
+                ledger.newest_blocks(from, reach)
+            } else {
+                ledger.blocks(from, reach).collect()
             };
-            let (len, visible) = (blocks.len(), page.of(blocks.len()));
-            let visible = match newest {
-                true => len - visible.end..len - visible.start,
-                false => visible,
+            let len = blocks.len();
+            let visible = page.of(blocks.len());
+            let visible = if newest {
+                len - visible.end..len - visible.start
+            } else {
+                visible
             };
             let render = |block| json!(wire::block(&BlockSummary::of(block)));
             (Vec::from_iter(blocks[visible].iter().copied().map(render)), len)

@@ -102,9 +102,10 @@ fn fill_in(nodes: &[ClusterNode], statuses: &mut [Result<Value, String>], member
 async fn statuses(nodes: &[ClusterNode], own: &Status) -> Vec<Result<Value, String>> {
     let status = &client::ApiRequest::of(&request::cluster::Status::new()).local();
     let requests = nodes.iter().map(|node| async move {
-        match own.node == node.id {
-            true => Ok(json!(own)),
-            false => node.fetch(status, None).await,
+        if own.node == node.id {
+            Ok(json!(own))
+        } else {
+            node.fetch(status, None).await
         }
     });
     join_all(requests).await
@@ -120,12 +121,11 @@ async fn digests(
     let mut requests = Vec::new();
     for (node, block) in newest {
         requests.push(async move {
-            let digest = match block.index == index {
-                true => Some(block.digest),
-                false => {
-                    let blocks = node.fetch(request, token).await.ok()?;
-                    Block::deserialize(&blocks[0]).ok().map(|block| block.digest)
-                }
+            let digest = if block.index == index {
+                Some(block.digest)
+            } else {
+                let blocks = node.fetch(request, token).await.ok()?;
+                Block::deserialize(&blocks[0]).ok().map(|block| block.digest)
             };
             Some((node.id, digest))
         });
@@ -137,7 +137,8 @@ async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>
     let mut statuses = statuses(nodes, &node_status(&*request.backend)).await;
     add_dial_outs(request, nodes, &mut statuses).await;
 
-    let (mut newest, mut alarmed) = (Vec::<(&ClusterNode, Block)>::new(), Vec::<NodeId>::new());
+    let mut newest = Vec::<(&ClusterNode, Block)>::new();
+    let mut alarmed = Vec::<NodeId>::new();
     for (node, status) in nodes.iter().zip(&statuses) {
         if let Ok(status) = status
             && let Ok(status) = Status::deserialize(status)
@@ -228,9 +229,10 @@ fn sentence(agreed: &Agreed, all: &[NodeId], alarmed: &[NodeId]) -> String {
         .copied()
         .filter(|node| !agreed.includes(*node) && !alarmed.contains(node))
         .collect();
-    match others.is_empty() {
-        true => found,
-        false => format!("{found} Not compared: {}.", named(&others)),
+    if others.is_empty() {
+        found
+    } else {
+        format!("{found} Not compared: {}.", named(&others))
     }
 }
 

@@ -195,7 +195,8 @@ impl Submitted {
                     valid_from,
                 },
             ) => {
-                let (ledger, from) = (&request.ledger(), valid_from.get());
+                let ledger = &request.ledger();
+                let from = valid_from.get();
                 let note =
                     notes::Undated { ledger, reader, from }.status(&contract.terms.id, change, old_end);
                 ApiResponse::json(WrittenContract {

@@ -129,15 +129,14 @@ async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             autoseal: None,
         });
     }
-    let now = match settlements.is_empty() {
-        true => None,
-        false => {
-            let action = Action::Settle { settlements };
-            // The nonce is derived from the action, so concurrent requests book it once.
-            let name = digest("demometer.nonce", &action.to_bytes()).0;
-            let nonce = name.first_chunk().copied();
-            Some(accepted(request.backend.submit(action, nonce).await?)?.now)
-        }
+    let now = if settlements.is_empty() {
+        None
+    } else {
+        let action = Action::Settle { settlements };
+        // The nonce is derived from the action, so concurrent requests book it once.
+        let name = digest("demometer.nonce", &action.to_bytes()).0;
+        let nonce = name.first_chunk().copied();
+        Some(accepted(request.backend.submit(action, nonce).await?)?.now)
     };
     let mut total = 0;
     let readings = quarters.iter().map(|quarter| {

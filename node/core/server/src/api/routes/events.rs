@@ -150,7 +150,8 @@ pub(crate) async fn serve(State(state): State<AppState>, request: Request) -> Re
 async fn open(state: &AppState, request: Request) -> Result<Response, ApiError> {
     let backend = &*state.backend;
     let token = guard::token(backend, &ROUTE, request.headers())?;
-    let (filter, after) = (EventFilter::read(state, &request)?, last(request.headers()));
+    let filter = EventFilter::read(state, &request)?;
+    let after = last(request.headers());
     let Some(token) = token else {
         return Ok(listen(state, filter, None, after));
     };
@@ -357,7 +358,8 @@ impl EventWriter {
 
     fn reads_journal(&mut self, asset: &AssetId, epoch: Epoch) -> bool {
         let Some(session) = self.session else { return true };
-        let (reader, ledger) = (Reader::Key(session.key), self.backend.query());
+        let reader = Reader::Key(session.key);
+        let ledger = self.backend.query();
         if !reader.is_customer_of(&ledger, asset) {
             return reader.reads(&ledger, Part::Whole, asset);
         }

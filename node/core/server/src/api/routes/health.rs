@@ -101,9 +101,10 @@ pub(crate) async fn healthz(State(state): State<AppState>) -> Response {
 /// The readiness probe: the node has a leader whose entries arrive, has applied the genesis and all entries committed at its start, and has no alarm.
 pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
     let missing = not_ready(&*state.backend);
-    let status = match missing.is_empty() {
-        true => StatusCode::OK,
-        false => StatusCode::SERVICE_UNAVAILABLE,
+    let status = if missing.is_empty() {
+        StatusCode::OK
+    } else {
+        StatusCode::SERVICE_UNAVAILABLE
     };
     let body = json!(Readiness {
         ready: missing.is_empty(),
@@ -117,9 +118,10 @@ pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -
     let ready = not_ready(&*state.backend).is_empty();
     let text = state.metrics.text(&*state.backend, ready);
     let (kind, text) =
-        match !headers.contains_key(ACCEPT) || body::accepts(&headers, "application/openmetrics-text") {
-            true => ("application/openmetrics-text; version=1.0.0; charset=utf-8", text),
-            false => ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text)),
+        if !headers.contains_key(ACCEPT) || body::accepts(&headers, "application/openmetrics-text") {
+            ("application/openmetrics-text; version=1.0.0; charset=utf-8", text)
+        } else {
+            ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text))
         };
     let kind = HeaderValue::from_static(kind);
     (

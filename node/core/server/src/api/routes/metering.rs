@@ -45,8 +45,10 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
     else {
         return None;
     };
-    let (last, epoch_ms) = (ledger.last_reading(meter)?, ledger.epoch_ms()?);
-    let (from, to) = (last.time.get(), time.unwrap_or(ledger.now()));
+    let last = ledger.last_reading(meter)?;
+    let epoch_ms = ledger.epoch_ms()?;
+    let from = last.time.get();
+    let to = time.unwrap_or(ledger.now());
     let archived = ledger.needs_of(action).into_iter().nth(most_archived);
     let many = from.checked_div(epoch_ms)? + MOST_EPOCHS;
     let begins = epoch_ms.checked_mul(archived.map_or(many, |epoch| epoch.get().min(many)))?;
@@ -111,7 +113,8 @@ async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 most_archived = most;
             }
             Err(error) => {
-                let (backend, name) = (&*request.backend, batch_errors::single);
+                let backend = &*request.backend;
+                let name = batch_errors::single;
                 return Err(batch_errors::locate(error, backend, name, || Some(action)));
             }
         }

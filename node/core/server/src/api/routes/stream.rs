@@ -181,7 +181,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     fn dispatch(&mut self, frame: Frame) {
-        let (number, bytes) = (frame.number, frame.content.len());
+        let number = frame.number;
+        let bytes = frame.content.len();
         let reserved = self.reserved.take();
         if reserved.is_some() {
             // Replace the buffer, so that the large allocation is freed together with its frame.

@@ -78,9 +78,10 @@ impl Balance {
 
     /// Writes the balance with its fields sorted by name.
     pub(crate) async fn write(self, backend: &dyn Backend, out: &mut JsonWriter) -> Result<(), ApiError> {
-        let listed = match self.fields.contains_key("omitted") {
-            true => 0..0,
-            false => 0..self.len(),
+        let listed = if self.fields.contains_key("omitted") {
+            0..0
+        } else {
+            0..self.len()
         };
         out.begin(b'{');
         for (name, value) in &self.fields {

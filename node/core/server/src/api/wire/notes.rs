@@ -121,7 +121,8 @@ impl Undated<'_> {
 
     /// Warns of a surprising date for a change of status. `old_end` is the cancellation before this change.
     pub(crate) fn status(&self, id: &ContractId, change: Change, old_end: Option<Epoch>) -> Option<String> {
-        let (ppa, from) = (self.ledger.ppa(id)?, self.from);
+        let ppa = self.ledger.ppa(id)?;
+        let from = self.from;
         if ppa
             .statuses()
             .iter()
@@ -170,7 +171,8 @@ impl Undated<'_> {
 
     /// Warns of a surprising date for a merit order of these PPAs.
     pub(crate) fn order(&self, ppas: &[Ppa<'_>]) -> Option<String> {
-        let (from, next) = (self.from, self.ledger.epoch_now().get() + 1);
+        let from = self.from;
+        let next = self.ledger.epoch_now().get() + 1;
         let ended = self.reaches_ended_epochs(ppas).then(|| {
             format!(
                 "it changes epochs that have ended. To leave them as they were, send `meritorder.set` with the old order and \
@@ -183,7 +185,8 @@ impl Undated<'_> {
                  valid_from={first}"
             )
         });
-        let (surprise, first) = (join([ended, skipped])?, quoted_id(&ppas.first()?.terms().id));
+        let surprise = join([ended, skipped])?;
+        let first = quoted_id(&ppas.first()?.terms().id);
         Some(format!(
             "without `valid_from`, the order that begins with {first} applies from epoch {from} on, so {surprise}"
         ))

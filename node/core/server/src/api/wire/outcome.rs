@@ -86,10 +86,8 @@ pub(crate) async fn settlement_response(
     submitted: Submitted,
 ) -> Result<ApiResponse, ApiError> {
     let now = Some(receipt.now);
-    let (index, valid_from) = (
-        receipt.outcome.index().unwrap_or(receipt.index),
-        changed_from(&receipt.outcome),
-    );
+    let index = receipt.outcome.index().unwrap_or(receipt.index);
+    let valid_from = changed_from(&receipt.outcome);
     let response = match &receipt.outcome {
         Outcome::Refused { refusal } => {
             let refusal = refusal.clone();
@@ -107,7 +105,9 @@ pub(crate) async fn settlement_response(
             ApiResponse::json(Written { index, valid_from })
         }
         Outcome::Contract { contract, .. } | Outcome::ContractFrom { contract, .. } => {
-            let (fields, note, offer) = (records::contract_fields(contract, valid_from), None, None);
+            let fields = records::contract_fields(contract, valid_from);
+            let note = None;
+            let offer = None;
             ApiResponse::json(WrittenContract {
                 fields,
                 index,
@@ -202,7 +202,8 @@ pub(crate) async fn settlement_response(
             }),
         },
         Outcome::Sealed { seal, .. } => {
-            let (backend, seal) = (Arc::clone(&request.backend), seal.clone());
+            let backend = Arc::clone(&request.backend);
+            let seal = seal.clone();
             let signed = backend.signed(index).await;
             let statements = ledger_at(&*backend, seal.epoch)
                 .await?
@@ -314,7 +315,8 @@ pub(crate) async fn epoch_sealed(
         out.name("held");
         out.begin(b'[');
         for held in &held {
-            let (asset_id, code) = (held.asset.to_string(), held.refusal.code().to_owned());
+            let asset_id = held.asset.to_string();
+            let code = held.refusal.code().to_owned();
             out.item(&Held { asset_id, code });
             out.flush_if_full().await?;
         }

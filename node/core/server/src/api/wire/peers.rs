@@ -46,9 +46,10 @@ impl<'a> PeerTotals<'a> {
             return;
         }
         // A reversal reduces the original flow, instead of counting as a flow in the opposite direction.
-        let (from, to, energy) = match statement.back {
-            false => (&statement.from, &statement.to, statement.energy.wide()),
-            true => (&statement.to, &statement.from, -statement.energy.wide()),
+        let (from, to, energy) = if statement.back {
+            (&statement.to, &statement.from, -statement.energy.wide())
+        } else {
+            (&statement.from, &statement.to, statement.energy.wide())
         };
         if to == self.asset {
             *self.from.entry(from.clone()).or_default() += energy;

@@ -63,7 +63,8 @@ impl UnsignedSeal {
 
 /// Renders a seal without its token.
 pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> UnsignedSeal {
-    let (seal, figures) = (&record.seal, ledger.eaf_figures(record));
+    let seal = &record.seal;
+    let figures = ledger.eaf_figures(record);
     let upstream = if figures.upstream_energy > 0 {
         &seal.upstream_from
     } else {

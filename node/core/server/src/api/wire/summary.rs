@@ -472,10 +472,8 @@ fn values(all: &[Settlement]) -> String {
         return value(only);
     }
     let epochs = || all.iter().map(|value| value.epoch);
-    let (first, last): (Epoch, Epoch) = (
-        epochs().min().unwrap_or_default(),
-        epochs().max().unwrap_or_default(),
-    );
+    let first: Epoch = epochs().min().unwrap_or_default();
+    let last: Epoch = epochs().max().unwrap_or_default();
     let meters: std::collections::BTreeSet<_> = all.iter().map(|value| &value.meter).collect();
     let sum: i128 = all.iter().map(|value| value.consumption.wide()).sum();
     format!(

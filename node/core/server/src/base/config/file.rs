@@ -289,7 +289,8 @@ impl Located<'_> {
             }
             match (&node.https_cert, &node.https_key) {
                 (Some(cert), Some(key)) => {
-                    let (cert, key) = (cert.get_ref().into(), key.get_ref().into());
+                    let cert = cert.get_ref().into();
+                    let key = key.get_ref().into();
                     tls.https.insert(id, HttpsFiles { cert, key });
                 }
                 (Some(cert), None) => return Err(invalid(cert, "https_cert", "expected https_key as well")),

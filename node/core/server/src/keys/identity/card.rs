@@ -246,11 +246,12 @@ impl Card {
 
 fn check_name(name: &str) -> Result<(), String> {
     let plain = name.trim() == name && !name.contains(char::is_control);
-    match plain && (1..=64).contains(&name.chars().count()) {
-        true => Ok(()),
-        false => Err(format!(
+    if plain && (1..=64).contains(&name.chars().count()) {
+        Ok(())
+    } else {
+        Err(format!(
             "the name {name:?} must have 1 to 64 characters, without control characters or spaces at its ends"
-        )),
+        ))
     }
 }
 

@@ -59,16 +59,18 @@ impl HostCertificate {
     /// # Errors
     /// It is malformed, or vouches for more or less than that host.
     pub fn new(der: Vec<u8>, api: &str) -> Result<Self, String> {
-        let (der, host) = (CertificateDer::from(der), host_of(api));
+        let der = CertificateDer::from(der);
+        let host = host_of(api);
         let is_usable = rustls::server::ParsedCertificate::try_from(&der).is_ok();
         let scope = Scope::of(&der).filter(|_| is_usable);
         let scope = scope.ok_or("the certificate is malformed")?;
         let is_for_host = ServerName::try_from(host).is_ok_and(|name| scope.hosts == [Some(name.to_owned())]);
-        match split_scheme(api).0 && is_for_host && !scope.is_issuer {
-            true => Ok(HostCertificate(der)),
-            false => Err(format!(
+        if split_scheme(api).0 && is_for_host && !scope.is_issuer {
+            Ok(HostCertificate(der))
+        } else {
+            Err(format!(
                 "the certificate must have CA:FALSE and name only the host of the https:// address {api:?}"
-            )),
+            ))
         }
     }
 
@@ -142,7 +144,8 @@ impl NewCertificate {
     /// # Errors
     /// The file can't be written.
     pub fn store(&self, data: &Path) -> Result<(), IdentityError> {
-        let (path, next) = (path(data), data.join("https.next"));
+        let path = path(data);
+        let next = data.join("https.next");
         // A key that a crash left behind is in no card.
         if let Err(error) = fs::remove_file(&next)
             && error.kind() != io::ErrorKind::NotFound

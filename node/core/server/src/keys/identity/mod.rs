@@ -329,15 +329,16 @@ pub fn backup_manifest_path(dir: &Path) -> PathBuf {
 
 /// Refuses a backup directory. Starting a node from it would continue the old generation from an earlier state.
 fn refuse_backup(dir: &Path) -> Result<(), IdentityError> {
-    match backup_manifest_path(dir).exists() {
-        true => Err(IdentityError::file(
+    if backup_manifest_path(dir).exists() {
+        Err(IdentityError::file(
             dir,
             format!(
                 "this is a backup; restore it with `gridseal recover --from {}`",
                 dir.display()
             ),
-        )),
-        false => Ok(()),
+        ))
+    } else {
+        Ok(())
     }
 }
 

@@ -161,7 +161,8 @@ impl Events {
             buffer.checks = Checks::default();
             buffer.checks.push(index, state);
             buffer.bytes = 0;
-            (buffer.forgotten, buffer.newest) = (index, index);
+            buffer.forgotten = index;
+            buffer.newest = index;
             // Skip a sequence number, so that every subscriber gets a gap.
             buffer.count += 1;
             buffer.count
@@ -296,7 +297,8 @@ impl Subscription {
                 let differs = reached.is_some_and(|check| buffer.checks.at(self.position) != Some(check));
                 if differs || self.next == u64::MAX || self.next < oldest {
                     self.unverified = None;
-                    (self.next, self.position) = (buffer.count, buffer.newest);
+                    self.next = buffer.count;
+                    self.position = buffer.newest;
                     return Some(SubscriptionItem::Gap);
                 }
                 let place = usize::try_from(self.next - oldest).unwrap_or(usize::MAX);

@@ -33,7 +33,8 @@ fn calendar_date(text: [u8; 10], order: Option<DateOrder>) -> Option<(Date, bool
             false,
         )),
         [a, b, mark @ (b'.' | b'/'), c, d, again, e, f, g, h] if mark == again => {
-            let (first, second) = (number([a, b])?, number([c, d])?);
+            let first = number([a, b])?;
+            let second = number([c, d])?;
             let (month, day) = match order {
                 Some(DateOrder::MonthFirst) => (first, second),
                 _ => (second, first),
@@ -63,7 +64,9 @@ fn time(text: &[u8]) -> Option<ParsedTime> {
         }
         _ => return None,
     };
-    let (hour, minute, second) = (number(hour)?, number(minute)?, number(second)?);
+    let hour = number(hour)?;
+    let minute = number(minute)?;
+    let second = number(second)?;
     (hour < 24 && minute < 60 && second < 60).then(|| ParsedTime {
         seconds: Some((hour * 60 + minute) * 60 + second),
         offset,

@@ -107,7 +107,8 @@ impl ParsedTime {
     pub(crate) fn parse_end(text: &str, order: Option<DateOrder>) -> Option<Self> {
         let end = |text: &str| {
             let (start, end) = ends(text.trim())?;
-            let (start, end) = (Self::moment_of(start, order)?, Self::moment_of(end, order)?);
+            let start = Self::moment_of(start, order)?;
+            let end = Self::moment_of(end, order)?;
             // In `10:00 - 11:00 (CET)`, the label names the zone of both times.
             let is_local = start.offset.is_none() && text.trim_end().ends_with(')');
             Some(Self {
@@ -297,8 +298,16 @@ fn time(scan: &mut Scanner<'_>) -> Option<i64> {
     let (mut hour, length) = scan.digits(6)?;
     let (minute, second);
     match length {
-        4 => (hour, minute, second) = (hour / 100, hour % 100, 0),
-        6 => (hour, minute, second) = (hour / 10_000, hour / 100 % 100, hour % 100),
+        4 => {
+            second = 0;
+            minute = hour % 100;
+            hour /= 100;
+        }
+        6 => {
+            second = hour % 100;
+            minute = hour / 100 % 100;
+            hour /= 10_000;
+        }
         1 | 2 => {
             // When clocks are put back, some call the hour that comes twice 2A and 2B.
             scan.one_of(&['A', 'B', 'a', 'b']);

@@ -110,7 +110,8 @@ fn hour_range(text: &str) -> Option<String> {
             .ok()
             .filter(|hour| *hour <= 24 && (is_spaced || text.len() == 2))
     };
-    let (start, end) = (hour(start)?, hour(end.trim_start())?);
+    let start = hour(start)?;
+    let end = hour(end.trim_start())?;
     ((start + 1) % 24 == end % 24).then(|| format!("{date} {start}:00 - {}:00", start + 1))
 }
 
@@ -119,7 +120,9 @@ fn twelve_hour_clock(text: &str) -> Option<String> {
     if text.len() > 100 || !text.contains(['m', 'M']) {
         return None;
     }
-    let (mut clock, mut rest, mut has_changed) = (String::new(), text, false);
+    let mut clock = String::new();
+    let mut rest = text;
+    let mut has_changed = false;
     while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
         let after = rest[start..].trim_start_matches(|c: char| c.is_ascii_digit() || c == ':' || c == '.');
         let end = rest.len() - after.len();

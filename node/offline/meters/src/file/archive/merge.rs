@@ -79,7 +79,8 @@ impl<'a> Merge<'a> {
         let (meter, only_source) = self.meters.entry(Arc::clone(&value.meter)).or_insert(next);
         let next = number(self.labels.len());
         let label = *self.labels.entry(Arc::clone(&value.label)).or_insert(next);
-        let (meter, epoch) = (*meter, number(value.epoch));
+        let meter = *meter;
+        let epoch = number(value.epoch);
         if *only_source != Some(source) {
             *only_source = None;
             let same_time = self.values.range((meter, epoch, 0)..=(meter, epoch, u32::MAX));
@@ -120,11 +121,9 @@ impl<'a> Merge<'a> {
         let mut moments = vec![(0_u64, 0_i64, 0_i64); self.meters.len()];
         for ((meter, ..), (_, drawn)) in self.values.iter().filter(|(_, (_, drawn))| *drawn != 0) {
             let (count, sum, squares) = &mut moments[*meter as usize];
-            (*count, *sum, *squares) = (
-                *count + 1,
-                sum.wrapping_add(*drawn),
-                squares.wrapping_add(drawn.wrapping_mul(*drawn)),
-            );
+            *count += 1;
+            *sum = sum.wrapping_add(*drawn);
+            *squares = squares.wrapping_add(drawn.wrapping_mul(*drawn));
         }
         let mut first = BTreeMap::new();
         for (name, (meter, source)) in &self.meters {

@@ -170,9 +170,10 @@ fn file_name(archive: &str, path: &str) -> String {
     let name = path.replace('/', "-");
     // A name also gives the direction: `consumption.zip` must not contradict its `feed-in.csv`.
     let has_two_directions = flow_of_title(archive).is_some() && flow_of_title(&name).is_some();
-    match name.starts_with(archive) || has_two_directions {
-        true => name,
-        false => format!("{archive}-{name}"),
+    if name.starts_with(archive) || has_two_directions {
+        name
+    } else {
+        format!("{archive}-{name}")
     }
 }
 

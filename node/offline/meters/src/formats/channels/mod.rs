@@ -230,9 +230,10 @@ impl<'a> Channels<'a> {
                 ..Channel::default()
             },
         };
-        let default = match heading.is_derived() {
-            true => Some(Err("not active energy drawn or fed in at the meter")),
-            false => heading.flow().map(|flow| Ok(channel(flow))),
+        let default = if heading.is_derived() {
+            Some(Err("not active energy drawn or fed in at the meter"))
+        } else {
+            heading.flow().map(|flow| Ok(channel(flow)))
         };
         self.register(meter, name, default)
     }
@@ -365,7 +366,8 @@ impl ObisFields {
         name.split([' ', '*']).find_map(|word| {
             let (prefix, code) = word.rsplit_once(':').unwrap_or(("", word));
             let mut fields = code.split('.').map(|field| field.parse::<u8>().ok());
-            let (_, kind) = (fields.next()??, fields.next()??);
+            fields.next()??;
+            let kind = fields.next()??;
             let input = prefix.rsplit_once('-').and_then(|(_, input)| input.parse().ok());
             Some(Self {
                 input: input.unwrap_or(0),

@@ -100,7 +100,8 @@ pub(super) fn once_each(
             .iter()
             .filter(|rival| rival.has_energy_of(channel))
             .collect();
-        let (mut spans, mut counted_in) = (Spans::default(), None);
+        let mut spans = Spans::default();
+        let mut counted_in = None;
         readings.retain(|reading| {
             match rivals.iter().find(|rival| rival.excludes(reading, rank)) {
                 Some(rival) if rival.name == channel.name => out.reject(reading, &conflict(channel, reading)),
@@ -167,7 +168,8 @@ pub(super) fn is_replaced(older: &Reading, newer: &Reading) -> bool {
 fn remove_repeats(channel: &Channel, readings: &mut Vec<Reading>, out: &mut Channels<'_>) {
     readings.sort_by_key(|one| (one.seconds(), one.start, Reverse(one.issued), one.estimated));
     let shortest = readings.first().map_or(0, Reading::seconds);
-    let (mut spans, mut last) = (Spans::default(), None::<Reading>);
+    let mut spans = Spans::default();
+    let mut last = None::<Reading>;
     let [mut has_repeats, mut has_revisions, mut has_sums] = [false; 3];
     readings.retain(|reading| {
         if !spans.overlaps(reading) {

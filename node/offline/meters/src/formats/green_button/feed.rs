@@ -217,7 +217,9 @@ fn above<'a>(path: &'a str, resource: &str) -> Option<&'a str> {
 impl<'a> Links<'a> {
     pub(super) fn of(entries: &'a [Entry]) -> Self {
         let mut types = BTreeMap::<_, Vec<_>>::new();
-        let (mut meter_readings, mut points, mut services) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut meter_readings = BTreeMap::new();
+        let mut points = BTreeMap::new();
+        let mut services = Vec::new();
         for entry in entries {
             let links = |child: &'static str| {
                 let related = entry.related.iter().filter(move |link| link.contains(child));
@@ -250,7 +252,8 @@ impl<'a> Links<'a> {
     }
 
     fn meter_reading(&self, blocks: &Entry) -> Option<&'a Entry> {
-        let (own, up) = (blocks.own.as_str(), blocks.up.as_str());
+        let own = blocks.own.as_str();
+        let up = blocks.up.as_str();
         let parents = [own, up].map(|link| above(link, "/IntervalBlock"));
         let links = parents.into_iter().flatten().chain([own, up]);
         let links = links
@@ -279,7 +282,8 @@ impl<'a> Links<'a> {
     /// A key for the usage point, and the kind of its service.
     pub(super) fn usage_point(&self, blocks: &'a Entry) -> (&'a str, Option<i32>) {
         let entry = self.meter_reading(blocks).unwrap_or(blocks);
-        let (own, up) = (entry.own.as_str(), entry.up.as_str());
+        let own = entry.own.as_str();
+        let up = entry.up.as_str();
         let parent = |link: &'a str| above(link, "MeterReading").or_else(|| above(link, "IntervalBlock"));
         let path = [own, up]
             .into_iter()

@@ -85,7 +85,9 @@ pub(crate) fn read(input: impl BufRead, file: &str, out: &mut Channels<'_>) -> R
         quantity: None,
         last_meter: None,
     };
-    let (mut in_interchange, mut in_message, mut has_message) = (false, false, false);
+    let mut in_interchange = false;
+    let mut in_message = false;
+    let mut has_message = false;
     while let Some(segment) = segments.next()? {
         match segment.tag() {
             "UNB" | "UNH" | "UNZ" if in_message => return Err(segments.truncated("a message has no UNT")),
@@ -98,7 +100,10 @@ pub(crate) fn read(input: impl BufRead, file: &str, out: &mut Channels<'_>) -> R
             }
             "UNB" => in_interchange = true,
             "UNZ" => in_interchange = false,
-            "UNH" => (in_message, has_message) = (true, true),
+            "UNH" => {
+                in_message = true;
+                has_message = true;
+            }
             "UNT" => in_message = false,
             "QTY" if !in_message => {
                 return Err(Error::broken(
@@ -236,7 +241,8 @@ impl Reader<'_, '_> {
                 .map_or(&mut location.times, |item| &mut item.times);
             // Most values have their own times. Those that need this one are reported as having none.
             if times.read(segment).is_err() {
-                (times.start, times.step) = (None, None);
+                times.start = None;
+                times.step = None;
             }
         }
         Ok(())
@@ -256,7 +262,8 @@ impl Reader<'_, '_> {
 
 /// The register that `PIA` names. Some senders do not release the colon of an OBIS code.
 fn register(segment: &Segment) -> String {
-    let (first, second) = (segment.part(2, 0), segment.part(2, 1));
+    let first = segment.part(2, 0);
+    let second = segment.part(2, 1);
     if first.contains('-') && !first.contains(':') && ObisFields::of(second).is_some() {
         format!("{first}:{second}")
     } else {

@@ -20,7 +20,8 @@ pub(super) struct Times {
 
 impl Times {
     pub(super) fn read(&mut self, segment: &Segment) -> Result<(), String> {
-        let (text, format) = (segment.part(1, 1), segment.part(1, 2));
+        let text = segment.part(1, 1);
+        let format = segment.part(1, 2);
         let invalid = || format!("{text:?} is not a valid time");
         match segment.part(1, 0) {
             "163" => self.start = Some(moment(text).ok_or_else(invalid)?),

@@ -15,7 +15,9 @@ use crate::formats::channels::{Channel, ObisFields, Raw};
 impl Reader<'_, '_> {
     pub(super) fn add(&mut self, quantity: &Quantity, item: &mut Item) -> Result<(), Error> {
         let segment = &quantity.segment;
-        let (qualifier, text, code) = (segment.part(1, 0), segment.part(1, 1), segment.part(1, 2));
+        let qualifier = segment.part(1, 0);
+        let text = segment.part(1, 1);
+        let code = segment.part(1, 2);
         if item.target.as_ref().is_none_or(|(known, _)| known != code) {
             let target = self.target(item, code, segment.number)?;
             item.target = Some((code.to_owned(), target));
@@ -117,9 +119,10 @@ impl Reader<'_, '_> {
             }
         };
         let is_counter = channel.is_counter && !unit.is_power();
-        let name = match unit.is_power() {
-            true => format!("{} in {unit}", channel.name),
-            false => channel.name.clone(),
+        let name = if unit.is_power() {
+            format!("{} in {unit}", channel.name)
+        } else {
+            channel.name.clone()
         };
         let channel = Channel {
             is_counter,
@@ -144,7 +147,8 @@ impl Reader<'_, '_> {
         if let Some(fault) = &quantity.fault {
             return Ok(Err(fault.clone()));
         }
-        let (own, outer) = (quantity.times, item.times.or(self.message.location.times));
+        let own = quantity.times;
+        let outer = item.times.or(self.message.location.times);
         let step = own.step.or(outer.step);
         let span = match (own.start, outer.start.zip(step), own.or(outer).instant()) {
             (Some(from), ..) => {

@@ -27,9 +27,10 @@ pub(super) fn packed(mut archive: Archive, options: &Options) -> Result<Rows<'st
     let is_binary = archive.index_for_name("xl/workbook.bin").is_some();
     let mut bytes = archive.into_inner();
     bytes.set_position(0);
-    let book = match is_binary {
-        true => Sheets::Xlsb(Xlsb::new(bytes).map_err(unreadable)?),
-        false => Sheets::Xlsx(Xlsx::new(bytes).map_err(unreadable)?),
+    let book = if is_binary {
+        Sheets::Xlsb(Xlsb::new(bytes).map_err(unreadable)?)
+    } else {
+        Sheets::Xlsx(Xlsx::new(bytes).map_err(unreadable)?)
     };
     rows(book, options.decimal)
 }
@@ -111,7 +112,10 @@ fn check_xls(bytes: &[u8]) -> Result<(), Error> {
         .read_to_end(&mut stream)
         .map_err(unreadable)?;
     let word = |at: usize| Some(u16::from_le_bytes(*stream.get(at..)?.first_chunk()?));
-    let (mut at, mut earlier, mut rows, mut columns) = (0, 0_u64, 0_u64, 0_u64);
+    let mut at = 0;
+    let mut earlier = 0_u64;
+    let mut rows = 0_u64;
+    let mut columns = 0_u64;
     while let Some((kind, length)) = word(at).zip(word(at + 2)) {
         let end = at + 4 + usize::from(length);
         if kind == END_OF_SHEET {

@@ -74,9 +74,15 @@ impl Tables {
             self.book.fill(self.row - 1..last, column..column + 1, &text)?;
         }
         match name {
-            "table" => (self.depth, self.free_from) = (self.depth + 1, Vec::new()),
+            "table" => {
+                self.depth += 1;
+                self.free_from = Vec::new();
+            }
             "/table" => self.depth = self.depth.saturating_sub(1),
-            "tr" => (self.row, self.column) = (self.row + 1, 0),
+            "tr" => {
+                self.row += 1;
+                self.column = 0;
+            }
             "td" | "th" if self.depth > 0 => self.open_cell(tag)?,
             "br" | "p" | "div" => self.cell.iter_mut().for_each(|(_, text)| text.push(' ')),
             _ => {}
@@ -93,7 +99,8 @@ impl Tables {
         {
             self.column += 1;
         }
-        let (first, rows) = (self.column, span(tag, "rowspan"));
+        let first = self.column;
+        let rows = span(tag, "rowspan");
         self.column += span(tag, "colspan");
         limits::COLUMNS.check(self.column)?;
         if rows > 1 {

@@ -52,7 +52,8 @@ impl Packed {
 fn check_parts(archive: &Archive) -> Result<(), Error> {
     /// Up to this size, any compression ratio is harmless.
     const SMALL: u64 = 16 << 20;
-    let (mut packed, mut unpacked) = (0_u64, 0_u64);
+    let mut packed = 0_u64;
+    let mut unpacked = 0_u64;
     for index in 0..archive.len() {
         let part = archive.by_index_data(index).map_err(crate::input::zip::damaged)?;
         let name = String::from_utf8_lossy(part.name_raw()).to_lowercase();
@@ -64,9 +65,10 @@ fn check_parts(archive: &Archive) -> Result<(), Error> {
         packed = packed.saturating_add(part.compressed_size());
         unpacked += part.size();
     }
-    match unpacked > SMALL {
-        true => limits::RATIO.check(unpacked / packed.max(1)),
-        false => Ok(()),
+    if unpacked > SMALL {
+        limits::RATIO.check(unpacked / packed.max(1))
+    } else {
+        Ok(())
     }
 }
 

@@ -70,7 +70,10 @@ impl Visitor for Content {
                 self.rows = 0..0;
                 self.book.begin_sheet(tag.attribute("name").unwrap_or_default())?;
             }
-            "table-row" => (self.rows, self.columns) = (next(&self.rows, "number-rows-repeated"), 0..0),
+            "table-row" => {
+                self.rows = next(&self.rows, "number-rows-repeated");
+                self.columns = 0..0;
+            }
             "table-cell" | "covered-table-cell" => {
                 self.columns = next(&self.columns, "number-columns-repeated");
                 self.value = self.typed_value(tag);

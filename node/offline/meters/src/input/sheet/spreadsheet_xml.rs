@@ -42,14 +42,18 @@ impl Visitor for Workbook {
             }
             "Row" => {
                 self.row = number("Index").unwrap_or(self.row.saturating_add(1));
-                (self.column, self.merged) = (0, 0);
+                self.column = 0;
+                self.merged = 0;
             }
             "Cell" => {
                 let next = self.column.saturating_add(self.merged).saturating_add(1);
                 self.column = number("Index").unwrap_or(next);
                 self.merged = number("MergeAcross").unwrap_or(0);
             }
-            "Data" => (self.kind, self.text) = (tag.attribute("Type").unwrap_or_default(), String::new()),
+            "Data" => {
+                self.kind = tag.attribute("Type").unwrap_or_default();
+                self.text = String::new();
+            }
             _ if element.is_in("Data") => self.text.push_str(element.text),
             _ => {}
         }

@@ -64,9 +64,10 @@ pub(super) fn record_routine(
     notes: &mut Notes,
 ) {
     let user = table.user;
-    let is_time_stated = match has_only_counters && matches!(when, TimeColumns::One(..)) {
-        true => table.given.counters.count_at.is_some(),
-        false => user.stamp.is_some() || table.given.hold == Some(true),
+    let is_time_stated = if has_only_counters && matches!(when, TimeColumns::One(..)) {
+        table.given.counters.count_at.is_some()
+    } else {
+        user.stamp.is_some() || table.given.hold == Some(true)
     };
     let has_units = user.unit.is_some() || series.iter().all(|one| table.own_unit(one.column).is_some());
     let of_step = if matches!(when, TimeColumns::One(..)) {

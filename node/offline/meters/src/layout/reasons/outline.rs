@@ -68,7 +68,8 @@ pub(in crate::layout) fn outlines(
     };
     let has_units = plain.iter().any(has_unit);
     let outline = |(one, plain): (&Series, &Series)| {
-        let (column, heading) = (one.column, &table.headings[one.column]);
+        let column = one.column;
+        let heading = &table.headings[one.column];
         let trend = table.trend(column, is_like_first);
         let mut entry = table.listed(column).cloned().unwrap_or_default();
         let detected = layout.and_then(|layout| layout.series.iter().find(|other| other.column == column));

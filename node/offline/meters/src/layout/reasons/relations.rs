@@ -80,11 +80,9 @@ impl Curve {
             .collect();
         let periods = pairs.chunk_by(|a, b| a.0 == b.0).filter(|rows| rows[0].0 > 0.0);
         let is_summary = |rows: &&[(f64, f64)]| {
-            let (own, count, sum) = (
-                rows[0].0,
-                rows.len() as f64,
-                rows.iter().map(|row| row.1).sum::<f64>(),
-            );
+            let own = rows[0].0;
+            let count = rows.len() as f64;
+            let sum = rows.iter().map(|row| row.1).sum::<f64>();
             let is_near =
                 |figure: f64| (own - figure).abs() <= figure * TOLERANCE + self.digit.min(figure / 20.0);
             // The sample may have only a part of a month, or several days with the same sum.
@@ -124,7 +122,8 @@ pub(in crate::layout) fn contradiction(
     let is_total = |one: &Curve| one.heading.is_total() || one.heading.is("mains");
     for (at, one) in curves.iter().enumerate() {
         for (next, other) in curves.iter().enumerate().skip(at + 1) {
-            let (name, other_name) = (&one.name, &other.name);
+            let name = &one.name;
+            let other_name = &other.name;
             if one.heading.has_words_of(&other.heading) && name != other_name {
                 return Some(format!(
                     "{name} and {other_name} have almost the same name, and may be the same energy"

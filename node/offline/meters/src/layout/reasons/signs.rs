@@ -45,9 +45,10 @@ pub(in crate::layout) fn review(
         let Some(has_both_signs) = is_negative(cells, types.len() * columns.len()) else {
             continue;
         };
-        let point = match has_types || one.spare_for.is_some() || matches!(when, TimeColumns::Day { .. }) {
-            true => Point::Other,
-            false => Point::Sign(table.names[one.column].clone()),
+        let point = if has_types || one.spare_for.is_some() || matches!(when, TimeColumns::Day { .. }) {
+            Point::Other
+        } else {
+            Point::Sign(table.names[one.column].clone())
         };
         let option = Advice::layout(format!(
             "inverted = [{}]",
@@ -85,11 +86,13 @@ fn types(table: &Candidate<'_>, descriptors: &Descriptors, registers: &Registers
 
 /// If up to `most` cells are nearly always negative, whether any is positive.
 fn is_negative<'a>(cells: impl Iterator<Item = &'a String>, most: usize) -> Option<bool> {
-    let (mut negative, mut positive) = (0, 0);
+    let mut negative = 0;
+    let mut positive = 0;
     for cell in cells.filter(|cell| cell.contains(|c| matches!(c, '1'..='9'))) {
-        match cell.trim_start().starts_with(['-', '\u{2212}']) {
-            true => negative += 1,
-            false => positive += 1,
+        if cell.trim_start().starts_with(['-', '\u{2212}']) {
+            negative += 1;
+        } else {
+            positive += 1;
         }
         // An ordinary column is settled after a tenth of its cells.
         if positive * NEGATIVE_TO_POSITIVE > most {
@@ -104,8 +107,9 @@ fn sentence(table: &Candidate<'_>, name: &str, has_both_signs: bool) -> String {
     let [all, most] = ["all", "nearly all"]
         .map(|share| format!("{name} is fed in, since {share} its numbers are negative"));
     let (fitting, other) = if has_both_signs { (most, all) } else { (all, most) };
-    match table.given.accepted.contains(&other) || table.given.denied.contains(&other) {
-        true => other,
-        false => fitting,
+    if table.given.accepted.contains(&other) || table.given.denied.contains(&other) {
+        other
+    } else {
+        fitting
     }
 }

@@ -65,7 +65,8 @@ pub(in crate::layout) fn review_columns(
         order,
         step,
     };
-    let (mut sums, mut labels) = (BTreeMap::<_, Vec<&Series>>::new(), BTreeSet::new());
+    let mut sums = BTreeMap::<_, Vec<&Series>>::new();
+    let mut labels = BTreeSet::new();
     for one in &taken {
         // Values under one label are never added up.
         if labels.insert((&one.meter, &one.label, one.flow == Some(Flow::FedIn))) {
@@ -145,7 +146,8 @@ impl Review<'_, '_> {
         let are_meters = self.is_named_meter(sum[0]);
         if !are_meters
             && sum.iter().all(|one| {
-                let (own, first) = (self.heading(one), self.heading(sum[0]));
+                let own = self.heading(one);
+                let first = self.heading(sum[0]);
                 own.is_part() && own.names_same_as(first) && !own.cuts_across(first)
             })
         {
@@ -162,14 +164,15 @@ impl Review<'_, '_> {
             return Err(self.ask(sum, &finding));
         }
         if sum.iter().any(|one| !one.is_listed) {
-            let what = match are_meters {
-                true => "each column is a meter, named after its heading".to_owned(),
-                false => format!(
+            let what = if are_meters {
+                "each column is a meter, named after its heading".to_owned()
+            } else {
+                format!(
                     "{} and {}{} add up",
                     table.name(sum[0].column),
                     table.name(sum[1].column),
                     if sum.len() > 2 { " and others" } else { "" }
-                ),
+                )
             };
             notes.decide(Assumption::guess(
                 table.point(sum.iter().map(|one| one.column)),
@@ -181,7 +184,8 @@ impl Review<'_, '_> {
 
     /// Asks if a column that is taken is only one of a house's flows, or a summary of another column.
     fn single(&self, one: &Series) -> Result<(), Error> {
-        let (table, heading) = (self.table, self.heading(one));
+        let table = self.table;
+        let heading = self.heading(one);
         let is_further = |other: &Series| {
             let heading = self.heading(other);
             heading.is_battery() && (heading.is_at_grid() || other.is_listed) && !table.is_zero(other.column)

@@ -63,7 +63,8 @@ pub(in crate::layout) fn ask_about_ids(
     }
     let is_id = |text: &&str| !text.contains(':') && text.bytes().filter(u8::is_ascii_digit).count() >= 6;
     for column in unread {
-        let (texts, heading) = (table.texts(*column), &table.headings[*column]);
+        let texts = table.texts(*column);
+        let heading = &table.headings[*column];
         let is_repeated = texts.len() * 2 <= table.cells(*column).count();
         if is_repeated && !heading.is_calendar() && (heading.may_name_meter() || texts.iter().all(is_id)) {
             return Err(question(table, *column, &texts));

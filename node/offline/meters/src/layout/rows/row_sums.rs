@@ -75,7 +75,8 @@ pub(super) fn review(
             return Err(Error::ask(point, format!("line {line}: {finding}"), advice));
         }
         for (row, is_strict) in &members[1..] {
-            let (first, name) = (rows[0].name(), row.name());
+            let first = rows[0].name();
+            let name = row.name();
             let option = Advice::layout(format!("registers = {{ {} = \"ignore\" }}", quoted(&name)));
             let what = format!("{first} and {name} add up");
             let strict = if *is_strict && first != name {

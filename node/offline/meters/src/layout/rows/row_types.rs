@@ -284,7 +284,8 @@ fn power_types(table: &Candidate<'_>, descriptors: &Descriptors) -> BTreeSet<Row
     };
     let mut units = table.texts(column);
     units.retain(|text| Heading::read(text).unit().is_some_and(Unit::is_power));
-    let (mut power, mut other) = (BTreeSet::new(), BTreeSet::new());
+    let mut power = BTreeSet::new();
+    let mut other = BTreeSet::new();
     if !units.is_empty() {
         for row in &table.sample.rows {
             let is_power = row.get(column).is_some_and(|unit| units.contains(unit.trim()));

@@ -23,7 +23,8 @@ pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut
     let heading = |one: &Series| &table.headings[one.column];
     let is_exported =
         |one: &&Series| one.quantity == Some(Quantity::Exported) && !heading(one).is_ambiguous();
-    let (mut by_meter, mut by_topic) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_meter = BTreeMap::new();
+    let mut by_topic = BTreeMap::new();
     for one in all.iter().filter(is_exported) {
         by_meter.entry(one.meter.clone()).or_insert(one.column);
         by_topic
@@ -37,14 +38,16 @@ pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut
         let own = heading(one);
         let is_plain =
             own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
-        let counterpart = match own.is_ambiguous() {
-            true => by_meter.get(&one.meter),
-            false => by_topic
+        let counterpart = if own.is_ambiguous() {
+            by_meter.get(&one.meter)
+        } else {
+            by_topic
                 .get(&(one.meter.clone(), own.subject()))
-                .filter(|_| is_plain),
+                .filter(|_| is_plain)
         };
         if let Some(other) = counterpart {
-            (one.flow, one.quantity) = (Some(Flow::Drawn), Some(Quantity::Imported));
+            one.flow = Some(Flow::Drawn);
+            one.quantity = Some(Quantity::Imported);
             notes.decide(Assumption::inferred(
                 table.point([one.column]),
                 format!(
@@ -76,7 +79,8 @@ pub(in crate::layout) fn find_signs(table: &Candidate<'_>, series: &mut [Series]
                 .map(|number| (number * sign).max(0.0))
                 .sum::<f64>()
         };
-        let (positive, negative) = (sum(1.0), sum(-1.0));
+        let positive = sum(1.0);
+        let negative = sum(-1.0);
         if positive > 0.0 && negative > 0.0 {
             // Production may be written negative, with a little standby consumption at night.
             let is_positive = one.quantity != Some(Quantity::Made) || negative < 20.0 * positive;

@@ -58,10 +58,8 @@ impl Series {
         title: &Title,
         descriptors: &Descriptors,
     ) -> Result<Self, Error> {
-        let (options, column) = (
-            table.options,
-            times.columns.keys().next().copied().unwrap_or_default(),
-        );
+        let options = table.options;
+        let column = times.columns.keys().next().copied().unwrap_or_default();
         let pattern = |column: usize| {
             toml::Value::from(day_rows::split_number(&table.names[column]).unwrap_or_default().0)
         };
@@ -206,14 +204,18 @@ pub(super) fn series(
     let named = all.iter().filter(|one| one.column < table.width).count();
     let is_nameless = (named == 1 || table.sample.rows.len() >= MANY) && !all.iter().any(is_known);
     let has_layout = table.known.is_some() && all.iter().any(|one| one.is_listed);
-    let is_taken = |one: &Series| match has_layout {
-        true => one.is_listed,
-        false => is_known(one) || is_nameless && one.column < table.width,
+    let is_taken = |one: &Series| {
+        if has_layout {
+            one.is_listed
+        } else {
+            is_known(one) || is_nameless && one.column < table.width
+        }
     };
     let (mut found, unknown): (Vec<_>, Vec<_>) = all.into_iter().partition(is_taken);
     // Of one column the user knows best.
     if let ([one], Some(flow)) = (&mut found[..], table.user.flow) {
-        (one.flow, one.is_flow_stated) = (Some(flow), true);
+        one.flow = Some(flow);
+        one.is_flow_stated = true;
     }
     (found, unknown)
 }
@@ -344,7 +346,8 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
 fn split_prefix(label: &str) -> (Option<String>, String) {
     let mut at = 0;
     for (place, _) in label.match_indices('_') {
-        let (before, after) = (&label[..place], &label[place + 1..]);
+        let before = &label[..place];
+        let after = &label[place + 1..];
         if label[at..place].bytes().any(|b| b.is_ascii_digit()) && !after.bytes().any(|b| b.is_ascii_digit())
         {
             return (Some(before.to_owned()), after.to_owned());

@@ -18,7 +18,8 @@ const SLACK: [f64; 2] = [5.0, 1_000.0];
 impl Booking<'_, '_> {
     /// Whether one source is a tariff or phase of another, and must not exceed it.
     pub(super) fn is_part_of(&self, part: usize, total: usize) -> bool {
-        let (part, total) = (&self.entries[part].source, &self.entries[total].source);
+        let part = &self.entries[part].source;
+        let total = &self.entries[total].source;
         Rank {
             is_part: false,
             ..part.rank
@@ -35,7 +36,8 @@ impl Booking<'_, '_> {
         let digit = Energy::last_digit(parts.iter().map(|part| part.2.energy));
         for same in parts.chunk_by(|a, b| key(a) == key(b)) {
             let (total, part, amount) = same[0];
-            let (total, part) = (&self.entries[total], &self.entries[part].source);
+            let total = &self.entries[total];
+            let part = &self.entries[part].source;
             let sum = same.iter().map(|part| part.2.energy.lossy()).sum::<f64>().abs();
             let slack = sum / 50.0 + digit * same.len() as f64 / 2.0;
             let is_momentary = part.rank.form == Form::Power && amount.span.1 - amount.span.0 < EPOCH_SECONDS;
@@ -68,7 +70,8 @@ impl Booking<'_, '_> {
     ) {
         let entry = &self.entries[source];
         let Some(mut excess) = entry.excess else { return };
-        let (rank, seconds) = (entry.source.rank, amount.span.1 - amount.span.0);
+        let rank = entry.source.rank;
+        let seconds = amount.span.1 - amount.span.0;
         let is_power = rank.form == Form::Power;
         let measure = |rank: Rank| (rank.is_daily, rank.measure, rank.is_other_pair);
         // The power of more than an hour is its peak.
@@ -96,7 +99,8 @@ impl Booking<'_, '_> {
 
     /// The watt-hours of all better sources in a reading's span; `None` if one of them covers only a part of it.
     pub(super) fn booked_instead(&mut self, source: usize, amount: &Amount) -> Option<f64> {
-        let (own, mut sum) = (&self.entries[source], 0.0);
+        let own = &self.entries[source];
+        let mut sum = 0.0;
         for other in &self.groups[own.group] {
             let other = &self.entries[*other];
             if other.source.rank < own.source.rank && amount.epochs().any(|epoch| other.booked.has(epoch)) {
@@ -109,7 +113,8 @@ impl Booking<'_, '_> {
     /// Asks which of two sources is right. If no layout could tell them apart, the choice is listed as assumed.
     #[cold]
     fn report_excess(&mut self, source: usize, better: usize, line: u64, report: &mut Report) {
-        let (omitted, taken) = (&self.entries[source].source, &self.entries[better].source);
+        let omitted = &self.entries[source].source;
+        let taken = &self.entries[better].source;
         let differ = |own: &str, other: &str| own != other && !own.is_empty() && !other.is_empty();
         let (key, names) = if differ(&omitted.register, &taken.register) {
             ("registers", [&omitted.register, &taken.register])

@@ -251,7 +251,8 @@ impl<'a, 'b> Booking<'a, 'b> {
 
     #[cold]
     fn report_conflict(&mut self, source: usize, amount: &Amount, twice: &Conflict, report: &mut Report) {
-        let (entry, Amount { span, line, .. }) = (&self.entries[source], *amount);
+        let entry = &self.entries[source];
+        let Amount { span, line, .. } = *amount;
         let agrees = |sum| amount.agrees_with(sum);
         if amount.coarseness() == 0
             && self.spans_shorter_rows(source, amount)
@@ -284,7 +285,8 @@ impl<'a, 'b> Booking<'a, 'b> {
             let level = (self.entries[*source].source.rank, amount.coarseness());
             levels.entry(level).or_default().push(at);
         }
-        let (mut kept, mut dropped) = (Vec::new(), Vec::new());
+        let mut kept = Vec::new();
+        let mut dropped = Vec::new();
         for (level, readings) in levels.values().enumerate() {
             // Each level stops before the better ones do, so that it sees all that they cover.
             let end = held.len() - keep * (level + 1) / levels.len();
@@ -444,7 +446,8 @@ impl<'a, 'b> Booking<'a, 'b> {
             }
             let others = self.groups[entry.group].iter().map(|other| &self.entries[*other]);
             let mut rivals = others.filter(|other| {
-                let (a, b) = (&entry.source, &other.source);
+                let a = &entry.source;
+                let b = &other.source;
                 let is_apart = a.table != b.table && !(a.adds && b.adds);
                 other.series != entry.series
                     && (is_apart || a.rank != b.rank && !(a.adds && b.adds && a.table != b.table))

@@ -52,7 +52,9 @@ impl Register {
     }
 
     fn time_of_count(&mut self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
-        let (clock, descending, step) = (&layout.clock, layout.descending, reading.step);
+        let clock = &layout.clock;
+        let descending = layout.descending;
+        let step = reading.step;
         let is_at_end = layout.counter_options.count_at == Some(CountAt::IntervalEnd);
         Some(match reading.stamp {
             Stamp::One(Moment::Local(start), label @ IntervalLabel::Start) if is_at_end && step == DAY => {
@@ -85,7 +87,8 @@ impl Register {
 
     /// Books most of the waiting readings. The last eighth stays, because later rows may show that it is a glitch.
     pub(crate) fn book_part(&mut self, out: &mut Output<'_, '_, '_>) {
-        let (run, descending) = (&mut self.counter, out.layout.descending);
+        let run = &mut self.counter;
+        let descending = out.layout.descending;
         let length = run.counts.len();
         if length < SMALLEST_PART {
             return;

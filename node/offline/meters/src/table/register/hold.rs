@@ -31,7 +31,8 @@ impl Register {
         reading: Option<Reading>,
         out: &mut Output<'_, '_, '_>,
     ) -> Result<(), &'static str> {
-        let (clock, descending) = (&out.layout.clock, out.layout.descending);
+        let clock = &out.layout.clock;
+        let descending = out.layout.descending;
         // Of a time that the clock shows twice, the one that keeps the rows in order is meant.
         let times = [descending, !descending].map(|is_second| match moment {
             Moment::Exact(seconds) => Some(seconds),

@@ -48,7 +48,8 @@ pub(crate) struct Lane<'a> {
 impl<'a> Lane<'a> {
     /// `None` unless the register waits with a quarter-hour's energy in this unit. The layout must be ascending, in quarter-hours.
     pub(crate) fn new(register: &'a mut Register, unit: Unit, layout: &Layout) -> Option<Self> {
-        let (waiting, offset) = (register.waiting?, register.offset?);
+        let waiting = register.waiting?;
+        let offset = register.offset?;
         let time = RowTime::new(waiting.line, waiting.stamp, waiting.usual_span)?;
         // Later rows are whole quarter-hours away, so only the row before can shorten the value.
         let is_regular = !register.meaning.is_counter
@@ -85,7 +86,8 @@ impl<'a> Lane<'a> {
         column: usize,
     ) {
         let register = &mut *self.register;
-        let (meaning, mut trend) = (register.meaning, register.trend);
+        let meaning = register.meaning;
+        let mut trend = register.trend;
         let Reading {
             unit,
             number,
@@ -95,9 +97,12 @@ impl<'a> Lane<'a> {
         } = self.waiting;
         let mut energy =
             (unit.energy(number, EPOCH_SECONDS)).expect("checked before the value began to wait");
-        let (mut lossy, mut epoch, offset) = (number.lossy(), self.epoch, self.offset);
+        let mut lossy = number.lossy();
+        let mut epoch = self.epoch;
+        let offset = self.offset;
         // The last number with its row, and the one before it.
-        let (mut last, mut before) = (None, None);
+        let mut last = None;
+        let mut before = None;
         for (row, (time, next)) in numbers.enumerate() {
             let Some(decimal) = next.decimal() else { continue };
             let (start, end) = span_of(epoch.into());
@@ -114,7 +119,10 @@ impl<'a> Lane<'a> {
             energy = unit
                 .accepted_energy(*next)
                 .expect("checked when the row was parsed");
-            (lossy, line, estimated, epoch) = (decimal.lossy(), time.line, false, time.epoch);
+            lossy = decimal.lossy();
+            line = time.line;
+            estimated = false;
+            epoch = time.epoch;
             (last, before) = (Some((time, next)), last);
         }
         let Some((last, Some(number))) = last.map(|(time, number)| (time, number.decimal())) else {

@@ -134,9 +134,10 @@ impl Register {
         let number = reading.number.lossy();
         self.trend
             .add(if out.layout.descending { -number } else { number });
-        let booked = match self.meaning.is_counter {
-            true => self.count(&reading, next, out),
-            false => self.book(&reading, next, out),
+        let booked = if self.meaning.is_counter {
+            self.count(&reading, next, out)
+        } else {
+            self.book(&reading, next, out)
         };
         self.previous = Some(reading.stamp);
         if let Err(reason) = booked {
@@ -185,7 +186,8 @@ impl Register {
         // Some fill the hour that the clocks skip with zeros.
         let is_zero = reading.number.is_zero();
         let is_skipped = |local: DateTime| local.hour() < 5 && layout.clock.is_skipped(local);
-        let (mut is_filler, mut ends_at_change) = (false, false);
+        let mut is_filler = false;
+        let mut ends_at_change = false;
         match reading.stamp {
             Stamp::Between(from, until) if start_by_new_clock(from, until, layout).is_some() => {}
             Stamp::Between(Moment::Local(start), _)
@@ -197,7 +199,8 @@ impl Register {
             Stamp::One(Moment::Local(end), IntervalLabel::End) if end.hour() < 5 => {
                 let before =
                     crate::base::timestamp::at(end.date(), seconds_of(end) - 1).is_some_and(is_skipped);
-                (is_filler, ends_at_change) = (is_skipped(end) && before, is_skipped(end) != before);
+                is_filler = is_skipped(end) && before;
+                ends_at_change = is_skipped(end) != before;
             }
             _ => {}
         }
@@ -350,9 +353,10 @@ impl Register {
         let Stamp::One(_, names) = reading.stamp else {
             return None;
         };
-        let neighbour = match (names == IntervalLabel::Start) != layout.descending {
-            true => next?.stamp,
-            false => self.previous?,
+        let neighbour = if (names == IntervalLabel::Start) != layout.descending {
+            next?.stamp
+        } else {
+            self.previous?
         };
         reading.stamp.until(neighbour).map(i64::abs)
     }
@@ -378,9 +382,10 @@ impl Register {
             return self.jittered(reading, next, layout).unwrap_or(reading.step);
         }
         let is_step = |step: &i64| (1..=LONGEST_STEP).contains(step);
-        let since = match layout.descending {
-            true => self.to_neighbour(reading, next, layout),
-            false => self.last.map(|(last, _)| end - last),
+        let since = if layout.descending {
+            self.to_neighbour(reading, next, layout)
+        } else {
+            self.last.map(|(last, _)| end - last)
         };
         let since = since.filter(is_step);
         let until = || match next.map(|next| next.stamp) {

@@ -129,7 +129,8 @@ impl Register {
         if let Some(waiting) = &mut self.waiting
             && (lasts_until_next || self.previous.is_none())
         {
-            (waiting.step, waiting.usual_span) = (distance, None);
+            waiting.step = distance;
+            waiting.usual_span = None;
         }
         self.release(out);
     }
@@ -139,7 +140,8 @@ impl Register {
         let mut held = std::mem::take(&mut self.pace.held);
         for mut next in held.drain(..) {
             if let Some(step) = self.pace.step {
-                (next.step, next.usual_span) = (step, None);
+                next.step = step;
+                next.usual_span = None;
             }
             self.book_waiting(Some(&next), out);
             self.waiting = Some(next);

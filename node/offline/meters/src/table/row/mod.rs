@@ -346,7 +346,8 @@ impl Cells {
         (stamp, usual_span): (Stamp, Option<(i64, i64)>),
         out: &mut Output<'_, '_, '_>,
     ) -> Result<(), String> {
-        let (layout, series) = (out.layout, &out.layout.series[number]);
+        let layout = out.layout;
+        let series = &out.layout.series[number];
         let text = cell(row.cells, column);
         let read = match (Decimal::parse_simple(text, series.mark), row.unit.or(series.unit)) {
             (Some(amount), Some(unit)) if series.unit_column.is_none() => Some((amount, unit)),
@@ -403,7 +404,8 @@ impl Cells {
             .get(&column)
             .copied()
             .unwrap_or(flags);
-        let (flag, heading) = (cell(row.cells, flags), cell(&self.headings, column));
+        let flag = cell(row.cells, flags);
+        let heading = cell(&self.headings, column);
         let read = |flag: &str| {
             let meaning = &layout.flags[&flags];
             if meaning.is_ungraded(flag) {

@@ -447,7 +447,8 @@ impl Place {
     }
 
     fn check_counter(&self, layout: &Layout, is_alone: bool) -> Result<(), Error> {
-        let (trend, is_counter) = (&self.register.trend, self.register.meaning.is_counter);
+        let trend = &self.register.trend;
+        let is_counter = self.register.meaning.is_counter;
         let finding = match is_counter {
             _ if layout.counters.is_stated || matches!(layout.when, TimeColumns::Day { .. }) => return Ok(()),
             true if trend.is_erratic() && trend.falls >= 8 => "falls too often for a counter",

@@ -106,13 +106,16 @@ impl Parser<'_> {
         }
         // A later row may leave out the date.
         self.fill.complete(self.time_cells);
-        (*self.times, self.epoch, self.line) = (times, time.epoch, line);
+        *self.times = times;
+        self.epoch = time.epoch;
+        self.line = line;
         Some(time)
     }
 
     /// Checks the row whose numbers are the last of `numbers`, and adds it to the tallies if it passes.
     fn confirms_layout(&mut self, (line, stamp): (u64, Stamp), row: RawRow<'_>, numbers: &[Simple]) -> bool {
-        let (layout, places) = (self.layout, &self.places);
+        let layout = self.layout;
+        let places = &self.places;
         let numbers = &numbers[numbers.len() - self.columns.len()..];
         let number = |term: &Term| match places[term.column] {
             Some(place) => Some(term.scaled(numbers[place].decimal()?)),

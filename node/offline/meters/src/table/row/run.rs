@@ -112,7 +112,8 @@ impl Runs {
             }
         }
         if let Some(kind) = places.last_kind() {
-            (kind.last_line, kind.tallies) = (parser.line, parser.tallies);
+            kind.last_line = parser.line;
+            kind.tallies = parser.tallies;
         }
         self.pause = if has_rows { 0 } else { self.failures };
         self.failures = if has_rows {
@@ -133,7 +134,8 @@ impl<'a> Lanes<'a> {
     /// Finds the registers that can take regular rows, and tells the parser their columns. `None` if no run can start.
     fn new(parser: &mut Parser<'_>, places: &'a mut Places, booking: &Booking<'_, '_>) -> Option<Self> {
         let row_unit = places.last_kind()?.unit().ok()??;
-        let (mut lanes, mut all_series) = (Vec::new(), Vec::new());
+        let mut lanes = Vec::new();
+        let mut all_series = Vec::new();
         for (series, register) in parser.layout.series.iter().zip(places.energy_registers()) {
             let open = || {
                 let unit = row_unit.or(series.unit)?;
@@ -232,7 +234,8 @@ fn on_two_threads(
     into: &mut Collector<'_>,
 ) -> bool {
     thread::scope(|scope| {
-        let ((to_worker, parsed), (from_worker, converted)) = (channel::<Block>(), channel::<Block>());
+        let (to_worker, parsed) = channel::<Block>();
+        let (from_worker, converted) = channel::<Block>();
         // Sending and receiving fail only after a panic on the other side, which the scope passes on.
         let work = move || {
             for mut block in parsed {

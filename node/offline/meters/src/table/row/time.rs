@@ -76,7 +76,8 @@ impl Times {
 
     /// In a profile of times alone, a new day begins when they start again.
     fn of_profile(&mut self, time: ParsedTime) -> Option<Moment> {
-        let ((date, last), seconds) = (self.day?, time.seconds?);
+        let (date, last) = self.day?;
+        let seconds = time.seconds?;
         let date = if seconds < last {
             date.tomorrow().ok()?
         } else {

@@ -91,12 +91,13 @@ impl Model {
         } else {
             String::new()
         };
-        let message = match one == other {
-            true => format!("{one} has the meter {id} twice{when}; remove one entry, or correct its dates"),
-            false => format!(
+        let message = if one == other {
+            format!("{one} has the meter {id} twice{when}; remove one entry, or correct its dates")
+        } else {
+            format!(
                 "the meter {id} belongs to two members{when}, {one} and {other}. For a move, give one of them `until`, its last day, \
                  and the other a later `from`"
-            ),
+            )
         };
         CommunityError::about(id, message)
     }
@@ -118,7 +119,8 @@ impl Model {
         };
         let mut assigned = BTreeMap::<&str, u64>::new();
         for (index, (member, meters)) in self.member.iter().zip(self.meters()).enumerate() {
-            let (mut own, membership) = (Vec::new(), epochs_of(&member.terms.period.time(), &clock));
+            let mut own = Vec::new();
+            let membership = epochs_of(&member.terms.period.time(), &clock);
             for meter in meters {
                 let epochs = overlap(&epochs_of(&meter.time, &clock), &all.epochs);
                 if let Some((id, extent)) = extents.get_key_value(meter.id.as_str()) {

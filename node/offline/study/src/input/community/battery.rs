@@ -118,7 +118,8 @@ impl TryFrom<toml::Table> for TripBlock {
                 .transpose()
                 .map_err(message)
         };
-        let (energy, needs) = (amount("energy")?, amount("needs")?);
+        let energy = amount("energy")?;
+        let needs = amount("needs")?;
         let incomplete = || format!("a trip needs two times of day and its energy, as in {EXAMPLE}");
         let energy = energy.filter(|_| table.contains_key("from") && table.contains_key("until"));
         let energy = energy.ok_or_else(incomplete)?;

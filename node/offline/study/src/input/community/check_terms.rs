@@ -39,7 +39,8 @@ impl Model {
 
     fn check_sharing_prices(&self) -> Result<(), CommunityError> {
         const POOLED: PriceRule = PriceRule::BillSharingPeriod;
-        let (prices, keys) = (self.sharing_prices(), self.key_changes());
+        let prices = self.sharing_prices();
+        let keys = self.key_changes();
         let mut is_pooled = self
             .sharing
             .as_ref()

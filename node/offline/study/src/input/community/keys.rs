@@ -50,7 +50,9 @@ impl Model {
 
     fn key(&self, sharing: &SharingModel, period: Period) -> DatedKey {
         let no_shares = BTreeMap::new();
-        let (mut kind, mut shares, mut first) = (sharing.key, &sharing.shares, &sharing.first);
+        let mut kind = sharing.key;
+        let mut shares = &sharing.shares;
+        let mut first = &sharing.first;
         let mut entry = None;
         for (index, change) in &sharing.key_changes {
             if !change.period.contains(period.from.unwrap_or(Date::MIN)) {

@@ -97,7 +97,8 @@ impl Model {
 
     /// Returns the index of each block's parent.
     fn parents(&self) -> Result<Vec<Option<usize>>, CommunityError> {
-        let (blocks, mut by_name) = (&self.lines, BTreeMap::new());
+        let blocks = &self.lines;
+        let mut by_name = BTreeMap::new();
         for (index, block) in blocks.iter().enumerate() {
             if by_name.insert(block.name.as_str(), index).is_some() {
                 return Err(self.line_error(index, "name", &block.name, "names must be unique"));
@@ -123,7 +124,8 @@ impl Model {
     /// Returns the blocks' indexes in depth-first order, and fails unless they form one tree.
     fn depth_first(&self, parents: &[Option<usize>]) -> Result<Vec<usize>, CommunityError> {
         let name = |block: usize| self.lines[block].name.as_str();
-        let (mut children, mut stack) = (vec![Vec::new(); parents.len()], Vec::new());
+        let mut children = vec![Vec::new(); parents.len()];
+        let mut stack = Vec::new();
         for (block, parent) in parents.iter().enumerate() {
             match (parent, stack.first()) {
                 (Some(parent), _) => children[*parent].push(block),
@@ -138,7 +140,8 @@ impl Model {
                 }
             }
         }
-        let (mut order, mut is_reached) = (Vec::new(), vec![false; parents.len()]);
+        let mut order = Vec::new();
+        let mut is_reached = vec![false; parents.len()];
         while let Some(block) = stack.pop() {
             order.push(block);
             is_reached[block] = true;
@@ -197,7 +200,8 @@ impl Model {
         }
         let parents = self.parents()?;
         let order = self.depth_first(&parents)?;
-        let (mut places, mut lines) = (vec![0; blocks.len()], Vec::new());
+        let mut places = vec![0; blocks.len()];
+        let mut lines = Vec::new();
         for (place, &index) in order.iter().enumerate() {
             let block = &blocks[index];
             if block.batteries_first && place > 0 {
@@ -219,7 +223,8 @@ impl Model {
             });
         }
         for place in (1..lines.len()).rev() {
-            let (parent, end) = (lines[place].parent, lines[place].end);
+            let parent = lines[place].parent;
+            let end = lines[place].end;
             lines[parent].end = lines[parent].end.max(end);
         }
         for (member, block) in self.blocks_of_members()?.into_iter().enumerate() {

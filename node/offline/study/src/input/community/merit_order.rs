@@ -44,9 +44,10 @@ impl Model {
 
     /// Like [`Self::priority_ranks`], but without the ties that the file's order breaks.
     pub(crate) fn merit_order(&self) -> Vec<usize> {
-        match self.breaks_ties_by_file() {
-            true => ranks(self.physical_agreements().map(Ppa::priority).zip(0_usize..)),
-            false => self.priority_ranks(),
+        if self.breaks_ties_by_file() {
+            ranks(self.physical_agreements().map(Ppa::priority).zip(0_usize..))
+        } else {
+            self.priority_ranks()
         }
     }
 }

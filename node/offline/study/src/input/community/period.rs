@@ -197,7 +197,8 @@ fn selection(text: &str, names: &[&str], allows_numbers: bool) -> Option<u16> {
     };
     text.split(',').try_fold(0, |bits, range| {
         let (first, last) = range.split_once(['-', '–']).unwrap_or((range, range));
-        let (first, last) = (index(first)?, index(last)?);
+        let first = index(first)?;
+        let last = index(last)?;
         let steps = 0..=(last + names.len() - first) % names.len();
         Some(steps.fold(bits, |bits, step| bits | 1 << ((first + step) % names.len())))
     })

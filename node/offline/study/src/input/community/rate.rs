@@ -39,11 +39,10 @@ impl<'de, T: DeserializeOwned + Default> Deserialize<'de> for Rate<T> {
         let is_name = value
             .as_str()
             .is_some_and(|text| text.starts_with(char::is_alphabetic));
-        let hint = match is_name {
-            true => {
-                ". For values from a file, add a [[series]] with name, path, column and unit, and write { series = \"NAME\" }"
-            }
-            false => "",
+        let hint = if is_name {
+            ". For values from a file, add a [[series]] with name, path, column and unit, and write { series = \"NAME\" }"
+        } else {
+            ""
         };
         let plus =
             T::deserialize(value).map_err(|error| D::Error::custom(format!("{}{hint}", error.message())))?;

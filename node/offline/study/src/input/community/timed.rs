@@ -143,9 +143,10 @@ impl<'de> Deserialize<'de> for Pricing {
             .as_str()
             .is_some_and(|text| text.starts_with(char::is_alphabetic));
         let hint = if is_name { ", or { series = \"NAME\" }" } else { "" };
-        let pricing = match value.is_table() {
-            true => Rate::deserialize(value).map(Self::Rate),
-            false => SharingPrice::deserialize(value).map(Self::from),
+        let pricing = if value.is_table() {
+            Rate::deserialize(value).map(Self::Rate)
+        } else {
+            SharingPrice::deserialize(value).map(Self::from)
         };
         pricing.map_err(|error| D::Error::custom(format!("{}{hint}", error.message())))
     }

@@ -42,13 +42,14 @@ pub(crate) fn place(path: &Path, line: Line) -> String {
 
 /// Returns an error about a row.
 pub(crate) fn invalid(path: &Path, line: Line, reason: String) -> Error {
-    match is_parquet(path) {
-        true => unreadable(path, format!("{}: {reason}", place(path, line))),
-        false => Error::Rows {
+    if is_parquet(path) {
+        unreadable(path, format!("{}: {reason}", place(path, line)))
+    } else {
+        Error::Rows {
             path: path.to_owned(),
             rows: 1,
             first: Problem { line, reason },
-        },
+        }
     }
 }
 
@@ -95,7 +96,8 @@ struct Layout {
 impl Layout {
     fn find(headings: &[&str], columns: &[&str]) -> Result<Self, String> {
         let has_epochs = headings.contains(&"epoch");
-        let (mut places, mut indexes) = (Vec::new(), Vec::new());
+        let mut places = Vec::new();
+        let mut indexes = Vec::new();
         for column in [if has_epochs { "epoch" } else { "time" }].iter().chain(columns) {
             let name = column.trim_end_matches('?');
             let mut found = (0..headings.len()).filter(|place| headings[*place] == name);
@@ -180,8 +182,9 @@ pub(crate) fn read_by<const N: usize>(
         let reason = "the file is larger than 1 GiB; use Parquet, or study a shorter period";
         return Err(unreadable(path, reason.to_owned()));
     }
-    match is_parquet(path) {
-        true => parquet_file::read(path, file, &columns, record),
-        false => text_file::read(path, file, zone, &columns, record),
+    if is_parquet(path) {
+        parquet_file::read(path, file, &columns, record)
+    } else {
+        text_file::read(path, file, zone, &columns, record)
     }
 }

@@ -163,7 +163,8 @@ fn typed<T: DataType>(
     rows: usize,
     convert: impl Fn(T::T) -> Value,
 ) -> ParquetResult<Vec<Value>> {
-    let (mut levels, mut values) = (Vec::new(), Vec::new());
+    let mut levels = Vec::new();
+    let mut values = Vec::new();
     let (read, ..) = reader.read_records(rows, Some(&mut levels), None, &mut values)?;
     if read != rows {
         return Err(damaged());

@@ -32,8 +32,10 @@ pub(super) fn read(
     let is_numeric =
         |place: &usize| names[*place].ends_with("_wh") || ["price", "fee", "epoch"].contains(&names[*place]);
     let numeric: Vec<usize> = layout.places.iter().copied().filter(is_numeric).collect();
-    let (has_commas, zone) = (records.has_commas(), Records::zone(&title, zone));
-    let (mut mark, mut last_time) = (None, (String::new(), None));
+    let has_commas = records.has_commas();
+    let zone = Records::zone(&title, zone);
+    let mut mark = None;
+    let mut last_time = (String::new(), None);
     // The cells that `Cell::Text` can't interpret.
     let mut parsed: Vec<Option<Cell<'static>>> = Vec::new();
     while let Some((line, cells)) = records.next_row().map_err(failed)? {

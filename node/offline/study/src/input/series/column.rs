@@ -17,7 +17,8 @@ fn is_number(cell: &str) -> bool {
 
 fn first_rows(path: &Path) -> Result<Vec<(u64, Vec<String>)>, meters::Error> {
     let mut file = crate::digest::open(path)?;
-    let (mut records, mut rows) = (Records::open(&mut file)?, Vec::new());
+    let mut records = Records::open(&mut file)?;
+    let mut rows = Vec::new();
     while rows.len() < ROWS
         && let Some((line, cells)) = records.next_row()?
     {

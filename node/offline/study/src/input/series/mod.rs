@@ -118,7 +118,8 @@ impl<'a> SeriesFiles<'a> {
 
     /// Describes the gap that begins at `start`, at the row after it, or else the one before.
     fn gap_error(&self, start: u64) -> Error {
-        let (next, epochs) = (self.rows.range(start..).next(), self.epochs);
+        let next = self.rows.range(start..).next();
+        let epochs = self.epochs;
         let until = next.map_or(epochs.end, |(epoch, _)| epochs.end.min(*epoch));
         let row = next
             .or(self.rows.last_key_value())
@@ -268,10 +269,8 @@ impl Rows {
             after: None,
             repeated: None,
         };
-        let (name, input) = (
-            path.file_name().unwrap_or_default().to_string_lossy(),
-            std::fs::File::open(path)?,
-        );
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let input = std::fs::File::open(path)?;
         let report = layout.read(&name, input, &mut |value| rows.add(value))?;
         Ok((rows, report))
     }

@@ -160,7 +160,8 @@ impl Base<'_> {
     /// The name, the file and the position of one combination. The last axis changes fastest.
     pub(crate) fn combination(&self, number: usize) -> Result<(String, Table, SweepPoint), CommunityError> {
         let mut values = Vec::new();
-        let (mut name, mut file) = (self.name.clone(), self.file.clone());
+        let mut name = self.name.clone();
+        let mut file = self.file.clone();
         let mut stride = self.count();
         for axis in &self.axes {
             stride /= axis.values.len();
@@ -182,9 +183,10 @@ impl Base<'_> {
     fn label<'a>(&self, axis: &'a Axis) -> &'a str {
         let key = path::last(&axis.path);
         let alike = self.axes.iter().filter(|other| path::last(&other.path) == key);
-        match alike.count() > 1 && path::enters_block(&axis.path) {
-            true => &axis.path,
-            false => key,
+        if alike.count() > 1 && path::enters_block(&axis.path) {
+            &axis.path
+        } else {
+            key
         }
     }
 }
@@ -216,11 +218,9 @@ fn expand(range: &Table) -> Result<Vec<Value>, String> {
         Some(_) => Err(expected()),
         None => default.ok_or_else(expected),
     };
-    let (from, to, step) = (
-        number("from", None)?,
-        number("to", None)?,
-        number("step", Some(1.0))?,
-    );
+    let from = number("from", None)?;
+    let to = number("to", None)?;
+    let step = number("step", Some(1.0))?;
     let unit = range.get("unit").map(|unit| unit.as_str().ok_or_else(expected));
     let unit = unit.transpose()?;
     if step <= 0.0 || to < from {

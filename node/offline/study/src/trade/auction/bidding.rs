@@ -48,7 +48,8 @@ pub(super) enum Forecaster {
 impl Forecaster {
     /// Returns what a member expected agreements to leave; `None` on the first day of `Yesterday`.
     fn expected(&mut self, quarter: &Quarter, index: usize, (used, made): (u32, u32)) -> Option<i64> {
-        let (epoch, member) = (quarter.epoch, &quarter.members[index]);
+        let epoch = quarter.epoch;
+        let member = &quarter.members[index];
         match self {
             Self::Exact => Some(member.open()),
             Self::Yesterday { first, next, past } => {
@@ -161,7 +162,8 @@ impl Bidding {
 
 /// Returns a limit price at which the member does no worse than with the supplier.
 fn limit(prices: &Prices, side: Side, random: Option<u64>) -> i64 {
-    let (highest, lowest) = (prices.buy - prices.within, prices.sell);
+    let highest = prices.buy - prices.within;
+    let lowest = prices.sell;
     let choices = u128::from((highest - lowest).max(0).unsigned_abs()) + 1;
     let margin = random.map_or(0, |random| ((u128::from(random) * choices) >> 64) as i64);
     match side {

@@ -272,7 +272,8 @@ fn pay_trades(
     roundings: &mut [Option<i64>],
     totals: &mut Totals,
 ) {
-    let (mut volume, mut paid) = (0, 0);
+    let mut volume = 0;
+    let mut paid = 0;
     for trade in table.at(quarter.epoch) {
         let value = cost(trade.energy, trade.price);
         totals.outcome.accounts[trade.buyer].pay(value);

@@ -57,7 +57,8 @@ impl Cuts {
     }
 
     pub(super) fn results(&self, tree: &Tree, flows: &Arc<Vec<i64>>) -> LineResults {
-        let (mut members, mut quarters) = (vec![[0; 2]; self.members], vec![[0; 2]; self.starts.len()]);
+        let mut members = vec![[0; 2]; self.members];
+        let mut quarters = vec![[0; 2]; self.starts.len()];
         let mut short_quarters = vec![0; self.members];
         for (step, all) in quarters.iter_mut().enumerate() {
             for ((cut, own), count) in self.at(step).iter().zip(&mut members).zip(&mut short_quarters) {

@@ -77,9 +77,10 @@ impl Kind {
     /// Like [`Self::follow`], but a battery that is behind its `target` aims at that. The target takes the step too.
     fn make_up(&self, step: usize, state: i64, planned: i64, target: &mut i64) -> (i64, i64) {
         let (energy, after) = self.follow(step, state, planned);
-        *target = match *target == state {
-            true => after,
-            false => self.battery.step_from(step, *target, planned).1,
+        *target = if *target == state {
+            after
+        } else {
+            self.battery.step_from(step, *target, planned).1
         };
         if after >= *target {
             return (energy, after);
@@ -143,7 +144,8 @@ impl Setup {
         community: &Model,
         timeline: &Timeline,
     ) -> Result<Self, CommunityError> {
-        let (clock, mut kinds) = (Clock::of(community.time_zone.as_deref()), Vec::new());
+        let clock = Clock::of(community.time_zone.as_deref());
+        let mut kinds = Vec::new();
         for block in &community.batteries {
             kinds.push(Kind::new(block, |ends_charged| {
                 trips::battery(block, ends_charged, timeline, &clock)
@@ -164,7 +166,8 @@ impl Setup {
             })?);
         }
 
-        let (mut order, mut places) = (Vec::from_iter(0..units.len()), vec![(0, 0); units.len()]);
+        let mut order = Vec::from_iter(0..units.len());
+        let mut places = vec![(0, 0); units.len()];
         order.sort_by_key(|unit| (units[*unit].member, units[*unit].block));
         for (place, &unit) in order.iter().enumerate() {
             let first = units.partition_point(|other| other.member < units[unit].member);
@@ -252,7 +255,8 @@ impl Dispatcher {
         loads.clear();
         loads.extend(row.iter().zip(&setup.scales).map(load));
         steps.clear();
-        let (mut owner, mut net) = (usize::MAX, 0);
+        let mut owner = usize::MAX;
+        let mut net = 0;
         let units = &setup.unlimited.units;
         for (index, unit) in units.iter().enumerate() {
             // As in planning, each battery sees its owner's load with the batteries before it, and the later flexible loads as metered.
@@ -265,7 +269,8 @@ impl Dispatcher {
             net -= unit.demand(step);
 
             let kind = &setup.kinds[setup.kind_of[index]];
-            let (state, planned) = (before[index][1].into(), now[index][0].into());
+            let state = before[index][1].into();
+            let planned = now[index][0].into();
             let (wish, after) = match (decision(unit.member, setup.places[index].1), &kind.wish) {
                 (Some(wanted), Wish::Planned) => {
                     (_, targets[index]) = kind.battery.step_from(step, targets[index], wanted);
@@ -328,7 +333,8 @@ impl Plan {
         values: &MeterValues,
         timeline: &Timeline,
     ) -> Result<Self, CommunityError> {
-        let (steps, members) = (values.epochs().count(), community.member.len());
+        let steps = values.epochs().count();
+        let members = community.member.len();
         limits::check_line_rows(tree.lines.len(), &values.epochs())?;
         let mut flows = Vec::with_capacity(steps * tree.lines.len());
         let blank = |unit: &Unit| Unit {
@@ -359,7 +365,8 @@ impl Plan {
                 flows: Arc::default(),
             }),
         };
-        let (mut dispatcher, mut block) = (Dispatcher::with_setup(setup), Vec::new());
+        let mut dispatcher = Dispatcher::with_setup(setup);
+        let mut block = Vec::new();
         for first in values.epochs().step_by(BLOCK) {
             values.block(first, (first..values.end).take(BLOCK).count(), &mut block);
             plan.dispatch(&mut dispatcher, first, &block, |_, _| None);
@@ -392,7 +399,8 @@ impl Plan {
         rows: &[(u32, u32)],
         decision: impl Fn(usize, usize) -> Option<i64>,
     ) {
-        let (start, width) = (self.step(first), self.units.len());
+        let start = self.step(first);
+        let width = self.units.len();
         let setup = &Arc::clone(&dispatcher.setup);
         dispatcher.targets = dispatcher.targets(first);
         let rows = rows.chunks(setup.scales.len());
@@ -444,7 +452,8 @@ impl Plan {
             return;
         };
         let step = self.step(quarter.epoch);
-        let (cuts, grid_co2) = (limited.cuts.at(step), quarter.table.co2.at(quarter.epoch));
+        let cuts = limited.cuts.at(step);
+        let grid_co2 = quarter.table.co2.at(quarter.epoch);
         let mut units = self.units.iter().peekable();
         for (index, (member, cut)) in quarter.members.iter_mut().zip(cuts).enumerate() {
             let own = std::iter::from_fn(|| units.next_if(|unit| unit.member == index));
@@ -478,7 +487,8 @@ impl Plan {
                  and only for the root" ));
         }
         let charges_too_late = |unit: &Unit| {
-            let (kind, mut steps) = (&setup.kinds[unit.block], (self.first..).zip(&unit.schedule));
+            let kind = &setup.kinds[unit.block];
+            let mut steps = (self.first..).zip(&unit.schedule);
             kind.has_demand
                 && unit.demand.is_none()
                 && matches!(kind.wish, Wish::Balance(_))

@@ -192,11 +192,13 @@ impl Plan {
         if self.units.is_empty() && !self.has_lines() {
             return;
         }
-        let (step, grid_co2) = (self.step(quarter.epoch), quarter.table.co2.at(quarter.epoch));
+        let step = self.step(quarter.epoch);
+        let grid_co2 = quarter.table.co2.at(quarter.epoch);
         for unit in &self.units {
             let member = &mut quarter.members[unit.member];
             let net = member.needs - member.offers + i64::from(unit.schedule[step]);
-            (member.needs, member.offers) = (net.max(0), (-net).max(0));
+            member.needs = net.max(0);
+            member.offers = (-net).max(0);
             member.co2 = cost(member.needs, grid_co2);
         }
         self.apply_cuts(quarter);
@@ -226,8 +228,11 @@ impl Plan {
         let Some(steps) = self.units.first().map(|unit| unit.schedule.len()) else {
             return;
         };
-        let (blocks, count) = (&community.batteries, community.member.len());
-        let (mut variant, mut members, mut quarters) = (Sums::new(1), Sums::new(count), Sums::new(steps));
+        let blocks = &community.batteries;
+        let count = community.member.len();
+        let mut variant = Sums::new(1);
+        let mut members = Sums::new(count);
+        let mut quarters = Sums::new(steps);
         details.car_use = vec![0; count];
         details.car_charge = vec![0; count];
         details.initial_delivery = vec![0; count];

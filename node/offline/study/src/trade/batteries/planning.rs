@@ -69,7 +69,8 @@ pub(super) fn plan(
     values: &MeterValues,
     table: &PriceTable,
 ) -> Result<Plan, CommunityError> {
-    let (blocks, clock) = (&community.batteries, Clock::of(community.time_zone.as_deref()));
+    let blocks = &community.batteries;
+    let clock = Clock::of(community.time_zone.as_deref());
     let owners = |block: &BatteryBlock| {
         community
             .member
@@ -135,7 +136,8 @@ impl Planner<'_> {
         let owners: Vec<usize> = (0..self.community.member.len()).filter(has_battery).collect();
         let threads = std::thread::available_parallelism().map_or(1, usize::from);
         let plan_part = |part: &[usize]| {
-            let (mut units, mut tariff) = (Vec::new(), LastTariff::default());
+            let mut units = Vec::new();
+            let mut tariff = LastTariff::default();
             for member in part {
                 self.for_member(*member, &mut tariff, &mut units)?;
             }
@@ -244,7 +246,8 @@ impl Planner<'_> {
     }
 
     fn error(&self, block: usize, member: usize, error: &Error) -> CommunityError {
-        let (block, name) = (&self.blocks[block], &self.community.member[member].name);
+        let block = &self.blocks[block];
+        let name = &self.community.member[member].name;
         let reason = format!(
             "{name} {}",
             trips::describe(error, self.values.first, &self.clock)
@@ -345,7 +348,8 @@ impl Planner<'_> {
     ) -> Result<Customer, Error> {
         let timeline = &self.table.timeline;
         let mut total = vec![0; timeline.epochs.clone().count()];
-        let (mut pool, mut tariff) = (PooledPrices::new(total.len())?, LastTariff::default());
+        let mut pool = PooledPrices::new(total.len())?;
+        let mut tariff = LastTariff::default();
         let mut left = reach
             .map(|reach| self.left_by_rivals(reach, units))
             .unwrap_or_default();
@@ -468,7 +472,8 @@ impl Planner<'_> {
             .map(|unit| std::mem::take(&mut units[*unit].schedule))
             .collect();
         let plan_for = |customer: &Customer, start| {
-            let (net, prices) = (&customer.net, Prices::new(&customer.buy, &customer.sell)?);
+            let net = &customer.net;
+            let prices = Prices::new(&customer.buy, &customer.sell)?;
             let Some(room) = room else {
                 let plan = battery::community(&batteries, start, net, prices)?;
                 let gap = plan.gap();
@@ -488,7 +493,8 @@ impl Planner<'_> {
         let mut customer = self.customer(owners.iter().copied(), units, None)?;
         for step in (0..connected.len()).filter(|step| connected[*step]) {
             customer.net[step] = all.net[step];
-            (customer.buy[step], customer.sell[step]) = (all.buy[step], all.sell[step]);
+            customer.buy[step] = all.buy[step];
+            customer.sell[step] = all.sell[step];
         }
         let (mut schedules, gap) = plan_for(&customer, start.clone())?;
         if owners.len() > 1 {

@@ -87,7 +87,8 @@ pub(super) struct Reach {
 
 impl Reach {
     pub(super) fn of(community: &Model) -> Self {
-        let (keys, batteries) = (community.keys(), &community.batteries);
+        let keys = community.keys();
+        let batteries = &community.batteries;
         // A market is open to all, whatever the key.
         let fixed = || {
             keys.iter()

@@ -37,9 +37,11 @@ pub(super) fn battery(
             .map_err(invalid)
     };
     if ends_charged {
-        let (free, steps) = (car(&trips)?, timeline.epochs.clone().count());
+        let free = car(&trips)?;
+        let steps = timeline.epochs.clone().count();
         let states = charge_on_arrival(&free, steps).and_then(|schedule| free.states(&schedule));
-        let (last, end) = (states.map_err(invalid)?.pop().unwrap_or(initial), steps as u32);
+        let last = states.map_err(invalid)?.pop().unwrap_or(initial);
+        let end = steps as u32;
         match trips.last_mut().filter(|trip| trip.returns > end) {
             Some(under_way) => under_way.least_state = last + under_way.energy,
             None => trips.push(Trip {

@@ -65,7 +65,8 @@ impl Level {
         if let Some(product) = amount.checked_mul(self.part) {
             return (product / self.whole, product % self.whole == 0);
         }
-        let (product, whole) = (i128::from(amount) * i128::from(self.part), i128::from(self.whole));
+        let product = i128::from(amount) * i128::from(self.part);
+        let whole = i128::from(self.whole);
         ((product / whole) as i64, product % whole == 0)
     }
 }
@@ -230,7 +231,8 @@ impl Solver {
     fn find_rooms(&mut self, batteries: &[Battery], range: impl Fn(usize) -> [i64; 2]) {
         self.battery_rooms.clear();
         for (index, battery) in batteries.iter().enumerate() {
-            let ([least, most], wish) = (range(index), battery.energy);
+            let [least, most] = range(index);
+            let wish = battery.energy;
             let mut rooms = [0; STAGES];
             rooms[CHARGE_MORE] = (most - wish.max(0)).max(0);
             rooms[DISCHARGE_LESS] = (-wish).max(0);
@@ -245,7 +247,8 @@ impl Solver {
                 .iter()
                 .take_while(|one| one.member == member)
                 .count();
-            let (own, mut rooms) = (first..first + count, [0; STAGES]);
+            let own = first..first + count;
+            let mut rooms = [0; STAGES];
             for (mut excess, stages, cut) in [
                 (*meter, [CHARGE_LESS, DISCHARGE_MORE], SHED_LOAD),
                 (-meter, [DISCHARGE_LESS, CHARGE_MORE], CURTAIL),
@@ -277,7 +280,8 @@ impl Solver {
         self.lines.resize(tree.lines.len(), LineState::EMPTY);
         self.pieces.resize(tree.lines.len(), Linear::default());
         for (index, line) in tree.lines.iter().enumerate().rev() {
-            let (mut wished, mut rooms) = (0, [0; STAGES]);
+            let mut wished = 0;
+            let mut rooms = [0; STAGES];
             for &member in &line.members {
                 wished += self.meters[member];
                 for (sum, room) in rooms.iter_mut().zip(self.members[member].rooms) {
@@ -312,7 +316,8 @@ impl Solver {
         let Some(stage) = self.lines[line].all.iter().rposition(|flow| *flow > target) else {
             return Level::start_of(CURTAIL);
         };
-        let (mut low, mut high) = (Level::start_of(stage), Level::end_of(stage));
+        let mut low = Level::start_of(stage);
+        let mut high = Level::end_of(stage);
         let mut bends = std::mem::take(&mut self.bends);
         let below = self.lines[line + 1..tree.lines[line].end].iter();
         bends.clear();
@@ -349,7 +354,8 @@ impl Solver {
             piece.fall = piece.start - state.own[level.stage + 1];
         }
         for index in (line + 1..end).rev() {
-            let (lower, piece) = (&tree.lines[index], self.pieces[index]);
+            let lower = &tree.lines[index];
+            let piece = self.pieces[index];
             let (start, fall) = if piece.compare(level, lower.import).is_gt() {
                 (lower.import, 0)
             } else if piece.compare(level, -lower.export).is_lt() {
@@ -382,18 +388,21 @@ impl Solver {
         }
         for (index, line) in tree.lines.iter().enumerate().rev() {
             let state = self.lines[index];
-            match state.inherits {
-                true => self.lines[line.parent].room += state.room,
+            if state.inherits {
+                self.lines[line.parent].room += state.room;
+            } else {
                 // Such a level lies at the end of a stage or gives a whole flow, so this is exact.
-                false => self.lines[index].passed = state.level.of(state.room).0,
+                self.lines[index].passed = state.level.of(state.room).0;
             }
         }
     }
 
     /// Divides a line's `passed` among its members and the lines that inherit its level.
     fn apportion(&mut self, tree: &Tree, index: usize, epoch: u64) {
-        let (line, state) = (&tree.lines[index], self.lines[index]);
-        let (takers, mut left) = (&mut self.takers, state.passed);
+        let line = &tree.lines[index];
+        let state = self.lines[index];
+        let takers = &mut self.takers;
+        let mut left = state.passed;
         takers.clear();
         let mut round_down = |room: i64, taker: Taker| {
             let (part, is_exact) = state.level.of(room);
@@ -428,9 +437,10 @@ impl Solver {
     /// Takes a member from its wishes through the stages up to `last`.
     fn give_way(&mut self, member: usize, last: usize, batteries: &mut [Battery]) {
         let own = &self.members[member];
-        let (stages, sign, in_last) = match last >= CHARGE_LESS {
-            true => (CHARGE_LESS..last + 1, 1, own.passed),
-            false => (last..CHARGE_LESS, -1, own.rooms[last] - own.passed),
+        let (stages, sign, in_last) = if last >= CHARGE_LESS {
+            (CHARGE_LESS..last + 1, 1, own.passed)
+        } else {
+            (last..CHARGE_LESS, -1, own.rooms[last] - own.passed)
         };
         for stage in stages {
             let mut amount = if stage == last { in_last } else { own.rooms[stage] };

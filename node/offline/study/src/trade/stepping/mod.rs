@@ -123,7 +123,8 @@ impl SteppedMarket {
         setup::check(&community, values.epochs().count())?;
         let inputs = Inputs::new(&community, &values)?;
         let mut market = inputs.market(&community)?;
-        let (mut agents, mut batteries) = (Vec::new(), Vec::new());
+        let mut agents = Vec::new();
+        let mut batteries = Vec::new();
         for &member in &members {
             let own = market.batteries.operate(&community, &inputs.timeline, member)?;
             let blocks = own.iter().map(|battery| &community.batteries[battery.block]);
@@ -222,7 +223,8 @@ impl SteppedMarket {
                 .batteries
                 .skip(battery, (window.start - self.values.first) as usize);
         }
-        (self.run.epoch, self.run.window) = (window.start, window);
+        self.run.epoch = window.start;
+        self.run.window = window;
         Ok(())
     }
 
@@ -232,7 +234,8 @@ impl SteppedMarket {
         if self.run.epoch == self.values.end {
             return vec![[0; 2]; self.agents.len()];
         }
-        let (row, run) = (self.row(self.run.epoch), &mut self.run);
+        let row = self.row(self.run.epoch);
+        let run = &mut self.run;
         let plan = Arc::make_mut(&mut run.market.batteries);
         let idle = |member: usize, _| self.agent_of[member].map(|_| 0);
         // The step itself is still to come, so the dispatcher must not advance.
@@ -247,9 +250,12 @@ impl SteppedMarket {
     /// Returns each agent's unserved and curtailed watt-hours in the quarter-hour that was traded last, or zeros before the first.
     #[doc(hidden)]
     pub fn last_cuts(&self) -> Vec<[i64; 2]> {
-        let cut = |agent: &Agent| match self.run.epoch > self.run.window.start {
-            true => self.run.market.batteries.cut(self.run.epoch - 1, agent.member),
-            false => [0; 2],
+        let cut = |agent: &Agent| {
+            if self.run.epoch > self.run.window.start {
+                self.run.market.batteries.cut(self.run.epoch - 1, agent.member)
+            } else {
+                [0; 2]
+            }
         };
         self.agents.iter().map(cut).collect()
     }
@@ -272,11 +278,13 @@ impl SteppedMarket {
 
     /// Returns what each agent knows. After the last quarter-hour, time, loads and tariffs stay those of the last.
     pub fn observe(&self) -> Vec<Observation> {
-        let (epoch, table) = (self.run.epoch.min(self.values.end - 1), self.run.market.prices());
+        let epoch = self.run.epoch.min(self.values.end - 1);
+        let table = self.run.market.prices();
         let row = self.row(epoch);
         let (auction_volume, auction_price) = self.run.totals.auction.last();
         let observe = |(agent, batteries): (&Agent, &Vec<Operated>)| {
-            let ((used, made), prices) = (row[agent.member], table.of_member(agent.member, epoch));
+            let (used, made) = row[agent.member];
+            let prices = table.of_member(agent.member, epoch);
             let operations = batteries.iter().map(|battery| &battery.operation);
             Observation {
                 quarter_of_day: table.timeline.moment(epoch).1,
@@ -301,8 +309,10 @@ impl SteppedMarket {
     /// Trades the next quarter-hour with an action for each agent. After an error, nothing has changed.
     pub fn step(&mut self, actions: &[Action]) -> Result<Vec<Settlement>, Error> {
         self.run.bound = self.check_actions(actions)?;
-        let (epoch, orders) = (self.run.epoch, self.orders(actions));
-        let (row, run) = (self.row(epoch), &mut self.run);
+        let epoch = self.run.epoch;
+        let orders = self.orders(actions);
+        let row = self.row(epoch);
+        let run = &mut self.run;
         let plan = Arc::make_mut(&mut run.market.batteries);
         let wanted = |member: usize, battery: usize| Some(actions[self.agent_of[member]?].batteries[battery]);
         plan.dispatch(&mut run.dispatcher, epoch, &row, wanted);

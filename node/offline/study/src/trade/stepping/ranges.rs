@@ -26,7 +26,8 @@ pub struct ObservationRanges {
 impl SteppedMarket {
     /// Returns the bounds of each agent's observations.
     pub fn observation_ranges(&self) -> Vec<ObservationRanges> {
-        let (community, table) = (&self.community, self.start.market.prices());
+        let community = &self.community;
+        let table = self.start.market.prices();
         let batteries = |member: usize| {
             community
                 .batteries
@@ -39,10 +40,8 @@ impl SteppedMarket {
                 .values
                 .of_member(member)
                 .fold((0, 0), |most, (used, made)| (used.max(most.0), made.max(most.1)));
-            let (used, made) = (
-                i64::from(used),
-                community.member[member].terms.scale_production.of(made.into()),
-            );
+            let used = i64::from(used);
+            let made = community.member[member].terms.scale_production.of(made.into());
             (
                 used,
                 made,
@@ -50,7 +49,8 @@ impl SteppedMarket {
             )
         };
         let peaks: Vec<_> = (0..community.member.len()).map(peaks_of).collect();
-        let (mut auction_volume, mut prices) = (peaks.iter().map(|(.., load)| load).sum::<i64>(), (0, 0));
+        let mut auction_volume = peaks.iter().map(|(.., load)| load).sum::<i64>();
+        let mut prices = (0, 0);
         if let Some(Bids::File(name)) = community.market.as_ref().map(|market| &market.bids)
             && let Ok(orders) = self.values.market_files.bids(name)
         {

@@ -30,11 +30,12 @@ pub(super) fn choose(community: &Model, names: Option<&[String]>) -> Result<Vec<
     if names.is_none() {
         members.extend((0..community.member.len()).filter(can_act));
     }
-    match members.is_empty() {
-        true => Err(CommunityError::new(
+    if members.is_empty() {
+        Err(CommunityError::new(
             "there are no agents; they need a [[battery]] or a [market] outside the variants",
-        )),
-        false => Ok(members),
+        ))
+    } else {
+        Ok(members)
     }
 }
 
@@ -66,8 +67,9 @@ pub(super) fn check(community: &Model, steps: usize) -> Result<(), CommunityErro
             .iter()
             .filter(|member| block.belongs_to(&member.name))
     });
-    match owners.count().saturating_mul(steps) > SCHEDULE_ROWS {
-        true => Err(too_long("batteries", SCHEDULE_ROWS)),
-        false => Ok(()),
+    if owners.count().saturating_mul(steps) > SCHEDULE_ROWS {
+        Err(too_long("batteries", SCHEDULE_ROWS))
+    } else {
+        Ok(())
     }
 }

@@ -60,7 +60,8 @@ impl Storage {
     /// The batteries begin `epoch` with the charge that their `control` gives them by then.
     pub(crate) fn new(mut market: Market, community: &Model, epoch: u64) -> Result<Self, CommunityError> {
         market.auction = None;
-        let (timeline, mut batteries) = (&market.prices().timeline, Vec::new());
+        let timeline = &market.prices().timeline;
+        let mut batteries = Vec::new();
         for member in 0..community.member.len() {
             let mut own = Vec::new();
             for mut battery in market.batteries.operate(community, timeline, member)? {
@@ -114,7 +115,8 @@ impl Storage {
         let mut steps = vec![Vec::new(); self.batteries.len()];
         for (member, batteries) in self.batteries.iter_mut().enumerate() {
             for (index, battery) in batteries.iter_mut().enumerate() {
-                let (wanted_wh, planned) = (decision(member, index), self.market.batteries.planned(battery));
+                let wanted_wh = decision(member, index);
+                let planned = self.market.batteries.planned(battery);
                 let is_changed = |wanted: i64| {
                     planned != wanted && planned != i64::from(battery.operation.clone().apply(wanted))
                 };

@@ -57,7 +57,8 @@ pub(super) fn due(bill: &Bill) -> Vec<Block> {
             *debts.entry(other.as_str()).or_default() += amount;
         }
     }
-    let (asset, total) = (bill.asset_id.as_str(), cents(debts.values().sum()));
+    let asset = bill.asset_id.as_str();
+    let total = cents(debts.values().sum());
     let debts = Vec::from_iter(debts.into_iter().filter_map(|(other, amount)| match amount {
         0 => None,
         1.. => Some((asset, other, amount)),
@@ -123,10 +124,8 @@ fn itemised(bill: &Bill, figures: &Figures, days: Option<&Days>) -> Vec<Block> {
         let when = delivered(deal)
             .map(|(first, last)| day_range(first, last, "%b"))
             .unwrap_or_default();
-        let (trade, price) = (
-            (deal.buys, deal.counterparty.as_str()),
-            short(deal.price.wide(), 4, 2),
-        );
+        let trade = (deal.buys, deal.counterparty.as_str());
+        let price = short(deal.price.wide(), 4, 2);
         lines.push(line(deal.contract.to_string(), trade, when, price, *sums));
     }
     for (market, sums) in figures.markets.iter().filter(|(_, sums)| **sums != [0, 0]) {

@@ -32,7 +32,8 @@ const UNITS: &str = "Amounts are in the currency that the parties agreed on, and
 
 pub(super) fn write(bill: &Bill) -> String {
     let title = escape(&format!("Electricity bill for {}", bill.asset_id));
-    let (period, status) = (&bill.period, status::word(bill));
+    let period = &bill.period;
+    let status = status::word(bill);
     let facts = format!(
         "Period: {} ({}) · Status: {status}",
         times::range(&period.from, &period.to),

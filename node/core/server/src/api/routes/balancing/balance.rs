@@ -75,7 +75,8 @@ fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, meaning: Energy) -> Bala
     };
     let upstreams = [upstream, &upstream_from, &upstream_to];
     let mut fields = open_balance(asset, &figures, upstreams, clearing);
-    (fields.energy, fields.co2eq) = (Sum(energy), Sum(co2));
+    fields.energy = Sum(energy);
+    fields.co2eq = Sum(co2);
     Balance::new(fields, JournalPrefix::all(ledger, asset, epoch))
 }
 
@@ -115,7 +116,8 @@ async fn unsealed(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let balance = {
         let ledger = request.ledger_at(epoch).await?;
         if let Some(record) = ledger.seal_record(&asset, epoch, None) {
-            let (version, digest) = (record.seal.version, record.digest);
+            let version = record.seal.version;
+            let digest = record.digest;
             let seal = SealRef {
                 asset,
                 epoch,

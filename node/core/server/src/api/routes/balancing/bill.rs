@@ -52,7 +52,8 @@ fn edge(json: &Json) -> Result<String, ParseError> {
 
 /// Refuses a customer the proof of an epoch that is withheld from it.
 async fn check_withheld(request: &ApiRequest, proof: &Proof) -> Result<(), ApiError> {
-    let (asset, reader) = (&proof.asset, request.reader);
+    let asset = &proof.asset;
+    let reader = request.reader;
     // Whether a group's closing entry is withheld depends on the group's journal. That may be archived, so check those epochs below.
     let mut with_groups = BTreeSet::new();
     {
@@ -83,15 +84,12 @@ async fn check_withheld(request: &ApiRequest, proof: &Proof) -> Result<(), ApiEr
 pub(super) fn asset_and_period(request: &ApiRequest) -> Result<(AssetId, Period), ApiError> {
     let params = &request.params;
     let asset = params.required("assetId", parse::asset)?;
-    let (month, zone) = (
-        params.optional("month", parse::text)?,
-        params.optional("zone", parse::text)?,
-    );
-    let (from, to) = (params.optional("from", edge)?, params.optional("to", edge)?);
-    let (range, epoch_ms) = (
-        (from.as_deref(), to.as_deref()),
-        request.limits.epoch_ms.unsigned_abs(),
-    );
+    let month = params.optional("month", parse::text)?;
+    let zone = params.optional("zone", parse::text)?;
+    let from = params.optional("from", edge)?;
+    let to = params.optional("to", edge)?;
+    let range = (from.as_deref(), to.as_deref());
+    let epoch_ms = request.limits.epoch_ms.unsigned_abs();
     let period = Period::parse(
         month.as_deref(),
         range,

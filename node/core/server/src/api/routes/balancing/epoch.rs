@@ -179,7 +179,8 @@ fn flows(ledger: &Ledger, epoch: Epoch, group: Option<AssetId>, limit: usize) ->
         let flows = ledger.flows(epoch, &group, limit);
         return (group, flows);
     }
-    let (mut group, mut flows) = (ROOT.clone(), ledger.flows(epoch, &ROOT, limit));
+    let mut group = ROOT.clone();
+    let mut flows = ledger.flows(epoch, &ROOT, limit);
     for _ in 0..DEEPEST {
         let Some(only) = flows.only_group(&group).cloned() else {
             break;

@@ -68,7 +68,8 @@ fn metered(request: ApiRequest, journal: JournalPrefix, seal: Option<(u32, u64)>
     ApiResponse::streamed(journal.at_once, move |mut out| async move {
         let is_own = |statement: &Statement| statement.meter() == Some(&journal.asset);
         // The first pass counts, because the header with the next page goes out before the body.
-        let (mut len, mut sealed) = (0, 0);
+        let mut len = 0;
+        let mut sealed = 0;
         let mut parts = journal.read(&*request.backend, 0..journal.len);
         while let Some((begin, part)) = parts.next().await? {
             for (place, _) in (begin as u64..)
@@ -83,7 +84,8 @@ fn metered(request: ApiRequest, journal: JournalPrefix, seal: Option<(u32, u64)>
         out.begin(b'{');
         out.name("statements");
         out.begin(b'[');
-        let (mut place, mut parts) = (0, journal.read(&*request.backend, 0..journal.len));
+        let mut place = 0;
+        let mut parts = journal.read(&*request.backend, 0..journal.len);
         while let Some((_, part)) = parts.next().await? {
             for statement in &*part {
                 if is_own(statement) {
@@ -138,7 +140,8 @@ fn late_of_customer(
     asset: &AssetId,
     epoch: Option<Epoch>,
 ) -> Vec<(AssetId, Statement)> {
-    let (ledger, mut shown) = (request.ledger(), BTreeMap::new());
+    let ledger = request.ledger();
+    let mut shown = BTreeMap::new();
     let mut late = ledger.late_from(Some(asset), epoch, 0, usize::MAX);
     late.retain(|(_, statement)| {
         *shown
@@ -291,13 +294,12 @@ fn newest_epochs(ledger: &Ledger, search_pattern: Option<(String, Regex)>) -> Ve
     };
     let newest = assets.into_iter().flat_map(|Asset { id: asset, .. }| {
         // The root is never sealed, so all its epochs count as open. Its journals are long; read only the newest.
-        let epochs: Vec<Epoch> = match *asset == *ROOT {
-            true => ledger.epochs_of(asset, None, 1),
-            false => {
-                let newest_first = ledger.resident_epochs().rev();
-                let open = newest_first.filter(|epoch| ledger.is_open(asset, *epoch));
-                open.take(EPOCHS_BACK).collect()
-            }
+        let epochs: Vec<Epoch> = if *asset == *ROOT {
+            ledger.epochs_of(asset, None, 1)
+        } else {
+            let newest_first = ledger.resident_epochs().rev();
+            let open = newest_first.filter(|epoch| ledger.is_open(asset, *epoch));
+            open.take(EPOCHS_BACK).collect()
         };
         epochs.into_iter().map(move |epoch| (asset.clone(), epoch))
     });

@@ -29,7 +29,9 @@ pub(crate) const ROUTES: &[Route] =
 
 async fn metered(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let meters = readable_meters(&request)?;
-    let (mut found, mut count, mut bytes) = (Vec::new(), 0, 0);
+    let mut found = Vec::new();
+    let mut count = 0;
+    let mut bytes = 0;
     for epoch in requested_epochs(&request)? {
         let statements = match request.backend.archived_values(epoch, &meters).await? {
             None => from_journals(&*request.ledger_at(epoch).await?, epoch, &meters),

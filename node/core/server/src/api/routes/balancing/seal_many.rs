@@ -32,7 +32,8 @@ async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         if is_ordered { 1 } else { epochs.len() }
     };
     let seal = |&epoch: &Epoch| request.submit_part(Action::SealEpoch { epoch, under: None }, epoch.get());
-    let (mut results, mut now) = (Vec::new(), None);
+    let mut results = Vec::new();
+    let mut now = None;
     'waves: for wave in epochs.chunks(at_once) {
         for (epoch, receipt) in wave.iter().zip(join_all(wave.iter().map(seal)).await) {
             match receipt {
@@ -63,7 +64,8 @@ async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 /// The number of epochs that fit into one request; at least one.
 fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
-    let (mut statements, contracts) = (0, ledger.list_contracts().len() as u64);
+    let mut statements = 0;
+    let contracts = ledger.list_contracts().len() as u64;
     let fits = |epoch: &&Epoch| {
         // A contract can book in an epoch that has no statements yet.
         statements += contracts;

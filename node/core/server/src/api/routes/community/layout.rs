@@ -20,7 +20,8 @@ async fn layout(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let invalid = |expected: String| request.params.invalid("community", expected);
     let ids = Ids::of(&request.params.required("community", parse::asset)?);
     let ids = ids.ok_or_else(|| invalid("an id that ends with `/community`".to_owned()))?;
-    let (ledger, scope) = (request.ledger(), ids.scope());
+    let ledger = request.ledger();
+    let scope = ids.scope();
     let access = ledger.access();
     let roles = [Role::Operator, Role::Reader, Role::Auditor];
     let reads = |key: &PublicKey| roles.iter().any(|role| access.holds_on(key, *role, &scope));

@@ -125,7 +125,9 @@ async fn runs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .transpose()?;
     let community = Community::now(&request.ledger(), &viewer.ids.community())?;
     let runs = community.runs.iter().filter_map(|recorded| {
-        let (run, totals, ledger) = (&recorded.run, &recorded.summary.totals, request.ledger());
+        let run = &recorded.run;
+        let totals = &recorded.summary.totals;
+        let ledger = request.ledger();
         let total = match &member {
             Some(member) => Some(totals.iter().find(|(id, _)| id == member)?.1),
             None if viewer.reads_all || totals.iter().any(|(id, _)| viewer.reads(&ledger, id)) => None,

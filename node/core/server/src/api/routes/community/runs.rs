@@ -79,15 +79,15 @@ async fn respond(
 
 fn invoices(finished: &Finished) -> Result<&Invoices, RunError> {
     let computed = &finished.computed;
-    computed
-        .invoices
-        .as_ref()
-        .map_err(|error| match awaits_seals(finished) {
-            true => RunError::CannotBill(
+    computed.invoices.as_ref().map_err(|error| {
+        if awaits_seals(finished) {
+            RunError::CannotBill(
                 "quarter-hours await their seals under the current terms; try again later".to_owned(),
-            ),
-            false => error.clone(),
-        })
+            )
+        } else {
+            error.clone()
+        }
+    })
 }
 
 fn awaits_seals(finished: &Finished) -> bool {
@@ -144,7 +144,8 @@ fn for_member(error: ApiError, reads_all: bool) -> ApiError {
 }
 
 async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (viewer, month) = (Viewer::of(&request)?, request.params.required("month", month)?);
+    let viewer = Viewer::of(&request)?;
+    let month = request.params.required("month", month)?;
     let query = new_query(&request, &viewer, month).await;
     let reads_all = viewer.reads_all;
     if !reads_all {
@@ -188,7 +189,8 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 }
 
 async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (viewer, month) = (Viewer::of(&request)?, request.params.required("month", month)?);
+    let viewer = Viewer::of(&request)?;
+    let month = request.params.required("month", month)?;
     let is_final = request.params.optional("final", parse::flag)?.unwrap_or(false);
     let allow_missing = request
         .params
@@ -259,13 +261,15 @@ fn signed(
 }
 
 async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (viewer, month) = (Viewer::of(&request)?, request.params.required("month", month)?);
+    let viewer = Viewer::of(&request)?;
+    let month = request.params.required("month", month)?;
     let format = request
         .params
         .optional("format", parse::word(&["json", "proof", "html"], |word| word))?;
     let member = viewer.require_member(&request, &request.params.required("member", parse::asset)?)?;
     let (query, certificate) = month_query(&request, &viewer, month).await?;
-    let (recorded, reads_all) = (query.recorded.is_some(), viewer.reads_all);
+    let recorded = query.recorded.is_some();
+    let reads_all = viewer.reads_all;
     if recorded && !reads_all {
         let terms = |entry| Community::as_of(&request.ledger(), &query.community, entry)?.terms(month);
         if !still_has_its_meters(&terms(query.entry)?.0, &terms(u64::MAX)?.0, &member, month) {
@@ -302,7 +306,8 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 }
 
 async fn proofs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let (viewer, month) = (Viewer::of(&request)?, request.params.required("month", month)?);
+    let viewer = Viewer::of(&request)?;
+    let month = request.params.required("month", month)?;
     let page = Page::within(&request.params, 100, 100)?;
     viewer.require_all()?;
     let (query, certificate) = month_query(&request, &viewer, month).await?;

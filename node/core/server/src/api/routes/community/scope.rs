@@ -51,7 +51,8 @@ impl Viewer {
     }
 
     pub(super) fn require_all(&self) -> Result<(), ApiError> {
-        let (role, scope) = (Role::Reader, self.ids.scope());
+        let role = Role::Reader;
+        let scope = self.ids.scope();
         self.reads_all
             .then_some(())
             .ok_or_else(|| Refusal::MissingRole { role, scope }.into())
@@ -82,7 +83,8 @@ pub(super) fn still_has_its_meters(billed: &Terms, current: &Terms, member: &str
         });
         meters.collect()
     };
-    let (kept, period) = (meters(current), billed.epochs(month));
+    let kept = meters(current);
+    let period = billed.epochs(month);
     meters(billed).iter().all(|(meter, span)| {
         overlap(span, &period).all(|epoch| kept.iter().any(|(id, span)| id == meter && span.contains(&epoch)))
     })

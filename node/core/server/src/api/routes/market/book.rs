@@ -101,8 +101,11 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .iter()
         .filter(|position| complete || readable.has(&position.placed.asset));
     (book.orders, book.next) = orders(visible, page);
-    (book.price, book.volume, book.complete) = (cleared.clearing.price, cleared.clearing.volume, complete);
-    let (next, size) = (book.next, cleared.weight());
+    book.price = cleared.clearing.price;
+    book.volume = cleared.clearing.volume;
+    book.complete = complete;
+    let next = book.next;
+    let size = cleared.weight();
     if !complete || page.offset_and_limit().0 > 0 {
         return Ok(ApiResponse::json(book).with_next(next));
     }

@@ -42,7 +42,8 @@ struct Selection {
 
 impl Selection {
     fn of(request: &ApiRequest) -> Result<Selection, ApiError> {
-        let (params, epoch_ms) = (&request.params, request.limits.epoch_ms);
+        let params = &request.params;
+        let epoch_ms = request.limits.epoch_ms;
         let from = params
             .optional("from", dated(epoch_ms, DayEdge::First))?
             .unwrap_or_default();
@@ -176,10 +177,8 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     for (epoch, cleared) in selected {
         let is_empty = needs_no_seal(&request, &asset, epoch, deadline).await?;
         let ledger = request.ledger_at(epoch).await?;
-        let (position, terms) = (
-            ledger.position(&market, &asset, epoch),
-            require_market(&ledger, &market)?.terms(epoch),
-        );
+        let position = ledger.position(&market, &asset, epoch);
+        let terms = require_market(&ledger, &market)?.terms(epoch);
         // If the member has no fill in this market, the seal's backed energy belongs to another market and counts as 0.
         let fill = position
             .map(|position| &position.fill)

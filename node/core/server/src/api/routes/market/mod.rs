@@ -22,9 +22,10 @@ fn require_market<'a>(ledger: &'a Ledger, id: &AssetId) -> Result<&'a Market, Ap
 /// Like [`require_market`], but refuses an asset that isn't a member: a mistyped id must not look like one without orders.
 fn require_member<'a>(ledger: &'a Ledger, id: &AssetId, asset: &AssetId) -> Result<&'a Market, ApiError> {
     let market = require_market(ledger, id)?;
-    match market.is_member(asset) {
-        true => Ok(market),
-        false => Err(ApiError::Conflict {
+    if market.is_member(asset) {
+        Ok(market)
+    } else {
+        Err(ApiError::Conflict {
             code: "not_admitted",
             message: format!(
                 "{} is not a member of {}; the market's operator admits it with market.admit",
@@ -32,6 +33,6 @@ fn require_member<'a>(ledger: &'a Ledger, id: &AssetId, asset: &AssetId) -> Resu
                 quoted_id(id)
             ),
             field: "assetId",
-        }),
+        })
     }
 }

@@ -70,7 +70,8 @@ fn describe(
     clock: Timestamp,
     epochs: usize,
 ) -> MarketDescription {
-    let (clock, epoch_ms) = (clock.max(ledger.now()), ledger.epoch_ms().unwrap_or(1));
+    let clock = clock.max(ledger.now());
+    let epoch_ms = ledger.epoch_ms().unwrap_or(1);
     let open = ledger.open_epochs(id, clock).take(epochs);
     let open: Vec<_> = open
         .map(|(epoch, gate)| OpenEpoch {
@@ -94,7 +95,8 @@ fn describe(
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id = request.params.required("marketId", parse::asset)?;
     let epoch = request.params.terms_of()?.map(Epoch::get);
-    let (clock, ledger) = (request.backend.clock(), request.ledger());
+    let clock = request.backend.clock();
+    let ledger = request.ledger();
     let market = require_market(&ledger, &id)?;
     let mut description = describe(&ledger, &id, market, clock, usize::MAX);
     if let Some(epoch) = epoch {
@@ -105,7 +107,8 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 async fn markets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let page = Page::within(&request.params, 1000, 1000)?;
-    let (clock, ledger) = (request.backend.clock(), request.ledger());
+    let clock = request.backend.clock();
+    let ledger = request.ledger();
     let (markets, next) = page.take(ledger.markets());
     let described = markets
         .into_iter()

@@ -30,7 +30,8 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let only = request.params.optional("key", public_key)?;
     let page = Page::within(&request.params, 100, 1000)?;
     let ledger = request.ledger();
-    let (access, reads_all) = (ledger.access(), request.reader.reads_all(&ledger));
+    let access = ledger.access();
+    let reads_all = request.reader.reads_all(&ledger);
     let is_listed = |key: &&PublicKey| {
         let may_see = |own: &PublicKey| own == *key || access.admins().contains(own);
         only.is_none_or(|only| only == **key)

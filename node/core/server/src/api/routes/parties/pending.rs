@@ -71,7 +71,8 @@ fn about(ledger: &Ledger, action: &Action) -> Option<String> {
         return None;
     };
     let ppa = ledger.ppa(contract).filter(|_| ledger.has_safeguards())?;
-    let (terms, priority) = (ppa.newest(), ledger.contract(&ppa.terms().id)?.priority);
+    let terms = ppa.newest();
+    let priority = ledger.contract(&ppa.terms().id)?.priority;
     Some(format!(
         "It is a contract of {} for up to {} Wh per epoch {} {}, with delivery `{}` and priority {priority}.",
         quoted_id(&terms.asset),
@@ -86,9 +87,10 @@ fn about(ledger: &Ledger, action: &Action) -> Option<String> {
 fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iterator<Item = &Contract> {
     let access = ledger.access();
     let meant = access.agreements().filter(move |(_, agreement)| {
-        key.is_none_or(|key| match signed {
-            true => agreement.proposal.signer == key,
-            false => {
+        key.is_none_or(|key| {
+            if signed {
+                agreement.proposal.signer == key
+            } else {
                 access.is_unrestricted(&key) || access.holds(&key, Role::Operator, &agreement.offered_to)
             }
         })

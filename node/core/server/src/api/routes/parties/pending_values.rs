@@ -77,7 +77,9 @@ pub(super) fn withheld(ledger: &Ledger, reader: Reader, action: &Action) -> Opti
         .iter()
         .filter(|meter| !reader.reads(ledger, Part::Values, meter))
         .count();
-    let (first, last, all) = (cells.iter().min()?.0, cells.iter().max()?.0, meters.len());
+    let first = cells.iter().min()?.0;
+    let last = cells.iter().max()?.0;
+    let all = meters.len();
     let summary = format!(
         "Change meter values from epoch {first} through epoch {last}. You may not read {hidden} of the {all} meters."
     );
