@@ -44,8 +44,11 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
                 "bill", asset, "--from", &epoch, "--to", &epoch, "--wait", "--out", &name, "--force",
             ]);
             assert!(code == 0 && !out.contains("delivered nothing"), "{out}{error}");
-            let says =
-                ["delivered nothing", "period: sun, from roof to ann. If"].map(|words| error.contains(words));
+            let says = [
+                "delivered nothing",
+                "period: sun, from roof to ann. The meter `roof` had no surplus",
+            ]
+            .map(|words| error.contains(words));
             assert_eq!(says, [roof > 0; 2], "{asset}, {roof}: {error}");
             assert_says(verify(&cluster, &["bill.proof.json", "bill.txt"]), 0, &["VALID"]);
         }

@@ -77,7 +77,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     assert_eq!(code, 0, "{notes}");
     lane.set_meters("['old']");
     let (_, notes) = lane.run("import", &[], 1);
-    assert!(notes.contains("community apply` first"), "{notes}");
+    assert!(notes.contains("Run `gridseal community apply"), "{notes}");
     lane.run("apply", &["--allow-names"], 0);
 
     let (_, notes) = lane.run("import", &[&lane.write("no-layout.csv", VALUES)], 2);

@@ -1,5 +1,6 @@
 //! The commands of `gridseal`.
 
+mod advice;
 #[cfg(target_os = "linux")]
 pub mod bench;
 mod bill;

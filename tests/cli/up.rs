@@ -150,15 +150,23 @@ impl Drop for UpProcess {
 impl UpProcess {
     /// Reads what it prints until a line contains `text`.
     pub fn until(&mut self, text: &str) {
+        self.lines_until(text);
+    }
+
+    /// Like [`UpProcess::until`], and returns the earlier lines.
+    pub fn lines_until(&mut self, text: &str) -> Vec<String> {
         let stdout = self.0.stdout.take().expect("a pipe");
         let mut lines = BufReader::new(stdout).lines();
-        let found = lines
-            .by_ref()
-            .map_while(Result::ok)
-            .any(|line| line.contains(text));
-        assert!(found, "it never said {text:?}");
-        // Whatever it prints further must not block it.
-        std::thread::spawn(move || lines.for_each(drop));
+        let mut earlier = Vec::new();
+        while let Some(Ok(line)) = lines.next() {
+            if line.contains(text) {
+                // Whatever it prints further must not block it.
+                std::thread::spawn(move || lines.for_each(drop));
+                return earlier;
+            }
+            earlier.push(line);
+        }
+        panic!("it never said {text:?}");
     }
 
     /// Waits for it to exit.

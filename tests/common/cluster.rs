@@ -263,11 +263,13 @@ impl Cluster {
         lines[lines.len().saturating_sub(25)..].join("\n")
     }
 
-    /// Runs the binary on this cluster: `--cluster FILE` is appended.
+    /// Runs the binary on this cluster: `--cluster FILE` is appended, unless a printed command already has it.
     pub fn cli(&self, arguments: &[&str]) -> (i32, String, String) {
         let file = self.file();
         let mut all = arguments.to_vec();
-        all.extend(["--cluster", &file]);
+        if !all.contains(&"--cluster") {
+            all.extend(["--cluster", &file]);
+        }
         gridseal(&all)
     }
 

@@ -147,7 +147,7 @@ pub(crate) fn flags(help: &str) -> Value {
         if line.starts_with("  ") && (commands || line.trim_start().starts_with('-')) {
             let named = words
                 .take_while(|word| commands || word.starts_with('-'))
-                .take(if commands { 1 } else { 2 });
+                .take(if commands { 1 } else { usize::MAX });
             found.extend(named.map(|word| (word.to_owned(), json!(true))));
         }
     }

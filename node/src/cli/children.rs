@@ -6,6 +6,7 @@
 //! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two runs' logs exist.
 
 use std::ffi::OsString;
+use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -145,7 +146,7 @@ async fn keep_running(
                     }
                     break None;
                 }
-                ended = running.wait() => break Some(ended.map_or_else(|error| error.to_string(), describe_exit)),
+                ended = running.wait() => break Some(ended.map_or_else(|error| format!("({error})"), |status| explain_exit(status, &spec.log))),
                 () = sleep_until(started + STARTUP), if exits > 0 => {
                     if exits >= CRASH_LOOP {
                         errln!("node {} is running again", spec.id);
@@ -177,7 +178,8 @@ async fn keep_running(
                 Ok(running) => break running,
                 Err(error) => {
                     exits += 1;
-                    report_exit(&spec, exits, &error.to_string(), ever_ran, &crash_loops);
+                    let ended = format!("({error}): {}", last_line(&spec.log));
+                    report_exit(&spec, exits, &ended, ever_ran, &crash_loops);
                 }
             }
         };
@@ -193,14 +195,10 @@ fn report_exit(
     crash_loops: &mpsc::UnboundedSender<String>,
 ) {
     let NodeSpec { id, log, .. } = spec;
-    let last = last_line(log);
     if exits == 1 {
-        errln!("node {id} stopped ({ended}): {last}; restarting it");
+        errln!("node {id} stopped {ended}; restarting it");
     } else if exits == CRASH_LOOP {
-        let why = format!(
-            "node {id} keeps stopping ({ended}): {last}; see {}",
-            log.display()
-        );
+        let why = format!("node {id} keeps stopping {ended}; see {}", log.display());
         errln!(
             "{why}. The others go on without it; it is restarted at growing intervals of up to {} s.",
             MAX_BACKOFF.as_secs()
@@ -247,12 +245,29 @@ async fn terminate(spec: &NodeSpec, mut child: NodeProcess) {
 }
 
 fn describe_exit(ended: ExitStatus) -> String {
-    use std::os::unix::process::ExitStatusExt as _;
     match (ended.code(), ended.signal()) {
         (Some(code), _) => format!("exit code {code}"),
         (None, Some(signal)) => format!("signal {signal}"),
         (None, None) => "no exit code".to_owned(),
     }
+}
+
+/// How a node ended, with the cause if its log has one.
+fn explain_exit(ended: ExitStatus, log: &Path) -> String {
+    // A node that fails or aborts logs the reason last. After a signal from outside, the last line is an unrelated one.
+    let has_failed = ended.code().is_some_and(|code| code != 0);
+    let has_aborted = ended.signal() == Some(Signal::ABORT.as_raw());
+    if has_failed || has_aborted {
+        return format!("({}): {}", describe_exit(ended), last_line(log));
+    }
+
+    if ended.signal() == Some(Signal::KILL.as_raw()) {
+        return format!(
+            "({}): it was killed, by a user or for lack of memory",
+            describe_exit(ended)
+        );
+    }
+    format!("({})", describe_exit(ended))
 }
 
 /// The node's last log line, for the message about its exit.
@@ -272,6 +287,23 @@ mod tests {
         let seconds: Vec<f64> = (1..=10).map(|exits| backoff(exits).as_secs_f64()).collect();
         assert_eq!(seconds, [0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 51.2, 60.0]);
         assert_eq!(backoff(u32::MAX), MAX_BACKOFF);
+    }
+
+    #[test]
+    fn the_last_log_line_is_the_cause_only_if_the_node_failed_by_itself() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let log = dir.path().join("log");
+        fs::write(&log, "the last line\n").expect("write");
+
+        for (wait_status, expected) in [
+            (4 << 8, "(exit code 4): the last line"),
+            (6, "(signal 6): the last line"),
+            (9, "(signal 9): it was killed, by a user or for lack of memory"),
+            (1, "(signal 1)"),
+            (0, "(exit code 0)"),
+        ] {
+            assert_eq!(explain_exit(ExitStatus::from_raw(wait_status), &log), expected);
+        }
     }
 
     #[test]

@@ -25,6 +25,7 @@ mod log;
 mod member;
 mod node;
 mod ppa;
+mod printed_commands;
 mod progress;
 mod recover;
 mod rules;
@@ -49,10 +50,7 @@ use futures::future::LocalBoxFuture;
 
 pub use data::WEEK;
 
-/// Settles off-grid electricity trades (PPAs) on a Raft-replicated ledger, with bills that verify offline.
-///
-/// Without a subcommand it runs `up`, which starts every node of the cluster file on this machine, settles and seals a week of a
-/// demonstration street, and runs until Ctrl-C.
+/// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]
 #[command(name = "gridseal", version, args_conflicts_with_subcommands = true)]
 struct Cli {
@@ -186,10 +184,7 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            server::errln!(
-                "gridseal: {}",
-                support::program_name::as_called(&failure.to_string())
-            );
+            server::errln!("gridseal: {}", printed_commands::as_called(&failure.to_string()));
             ExitCode::from(failure.code())
         }
     }
@@ -199,6 +194,7 @@ pub fn main() -> ExitCode {
 fn parse() -> Result<Cli, clap::Error> {
     let mut command = help::grouped(Cli::command());
     let mut matches = command.try_get_matches_from_mut(std::env::args_os())?;
+    printed_commands::remember_connection(&matches);
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
 }
 
@@ -219,7 +215,7 @@ fn action_help(error: &clap::Error) -> Option<Cli> {
 /// Prints a help text, or what is wrong with the command line.
 fn print(help: &clap::Error) -> ExitCode {
     let plain = help.render().to_string();
-    let text = support::program_name::as_called(&plain);
+    let text = printed_commands::as_called(&plain);
     if text == plain {
         // The text is unchanged, so let clap print it, with colours if the terminal has them.
         help.exit()
@@ -310,6 +306,17 @@ mod tests {
                 .filter(|line| line.starts_with(&format!("  {name} ")));
             assert_eq!(rows.count(), 1, "{name} needs one row in help.rs:\n{help}");
         }
+    }
+
+    #[test]
+    fn help_is_short_and_begins_with_the_commands_of_a_trade() {
+        let help = help::grouped(Cli::command()).render_long_help().to_string();
+        assert!(help.lines().count() <= 54, "{help}");
+        assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
+
+        let rows = help.lines().filter(|line| line.starts_with("  "));
+        let names = Vec::from_iter(rows.filter_map(|row| row.split_whitespace().next()));
+        assert_eq!(names[..6], ["up", "ppa", "book", "seal", "bill", "break"]);
     }
 
     #[test]

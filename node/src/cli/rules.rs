@@ -10,12 +10,12 @@ use ledger::state::rules_version::NEWEST;
 use protocol::response::books::write;
 use protocol::response::node::status::{RulesStatus, Status};
 
-use super::Failure;
 use super::support::poll::Poll;
 use super::support::{admin, client, fixed_settings, leader};
+use super::{Failure, text};
 use server::base::config::Cluster;
 use server::keys::identity::{self, IdentityError};
-use server::{errln, outln};
+use server::outln;
 
 /// How long the change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -87,11 +87,11 @@ impl FirstRules {
         if let Some(asked) = self.rules {
             let known = known(client).await?;
             if known.in_force != asked {
-                errln!(
+                text::note(&format!(
                     "--rules {asked} is for a new cluster; this one keeps rules {}.{}",
                     known.in_force,
                     hint(&known)
-                );
+                ));
             }
         }
         Ok(())
@@ -128,7 +128,7 @@ impl Rules {
                 if self.options.json {
                     return client::print(&rules, false);
                 }
-                outln!("Rules {} are in force.{}", rules.in_force, hint(&rules));
+                text::say(&format!("Rules {} are in force.{}", rules.in_force, hint(&rules)));
             }
             Action::Adopt { rules } => {
                 let known = known(&client).await?;

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 
 use super::Failure;
+use super::printed_commands::as_called;
 
 /// Characters that a terminal acts on instead of showing them: control codes, zero-width spaces, and overrides of the writing direction.
 fn is_command(c: char) -> bool {
@@ -26,9 +27,14 @@ pub(in crate::cli) fn printable(text: &str) -> Cow<'_, str> {
     escaped.into()
 }
 
-/// Prints a line to standard error.
+/// Prints a line to standard error, with its commands completed.
 pub(in crate::cli) fn note(line: &str) {
-    server::errln!("{}", printable(line));
+    server::errln!("{}", printable(&as_called(line)));
+}
+
+/// Prints a line that may contain commands and other parties' ids to standard output.
+pub(in crate::cli) fn say(line: &str) {
+    server::outln!("{}", printable(&as_called(line)));
 }
 
 /// The same failure with a printable message, which keeps its line breaks.

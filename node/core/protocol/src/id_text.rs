@@ -51,6 +51,29 @@ pub fn shell_word(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
+/// An option with its value, for a printed command.
+#[doc(hidden)]
+pub fn shell_option(name: &str, value: &str) -> String {
+    // After a space, a value with a leading hyphen would be read as another option.
+    let separator = if value.starts_with('-') { '=' } else { ' ' };
+    format!("--{name}{separator}{}", shell_word(value))
+}
+
+/// A command to print. Its `operands` are users' text, such as ids, and its `options` are already quoted.
+#[doc(hidden)]
+pub fn command_line(subcommand: &str, operands: &[&str], options: &str) -> String {
+    let quoted = Vec::from_iter(operands.iter().copied().map(shell_word)).join(" ");
+
+    // Another party may have chosen an id that looks like an option.
+    let mut parts = if operands.iter().any(|operand| operand.starts_with('-')) {
+        vec!["gridseal", subcommand, options, "--", &quoted]
+    } else {
+        vec!["gridseal", subcommand, &quoted, options]
+    };
+    parts.retain(|part| !part.is_empty());
+    parts.join(" ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -6,24 +6,27 @@ use protocol::request::{audit, cluster};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 
-use crate::cli::support::{certificate, held};
-use server::bill::{Bill, Unconfirmed};
+use crate::cli::support::{certificate, held, seal_right};
+use server::bill::{Bill, Proof, Unconfirmed};
 use server::client::Client;
 
 const GET_SIGNATURES: &str =
     "If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
-const GET_SEALS: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time). If the nodes don't seal automatically, run `gridseal seal` for the period";
+const SEND_VALUES: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time)";
 
 const ENDORSE: &str = "Nodes or keys have changed, so the admins have to run `gridseal member endorse`";
 
 /// What keeps the bill from being final and confirmed, each with its remedies.
-pub(super) async fn obstacles(client: &Client, bill: &Bill) -> Vec<String> {
-    let obstacles = [not_final(client, bill).await, unconfirmed(client, bill).await];
+pub(super) async fn obstacles(client: &Client, proof: &Proof, bill: &Bill) -> Vec<String> {
+    let obstacles = [
+        not_final(client, proof, bill).await,
+        unconfirmed(client, bill).await,
+    ];
     obstacles.into_iter().flatten().collect()
 }
 
 /// Why the bill isn't final, with the remedies; `None` if it is.
-async fn not_final(client: &Client, bill: &Bill) -> Option<String> {
+async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
     let mut sentences = vec![format!("the bill is not final: {}", bill.why_not_final()?)];
     if bill.awaits_signatures() {
         let statuses = certificate::statuses_after_signing(client)
@@ -40,14 +43,26 @@ async fn not_final(client: &Client, bill: &Bill) -> Option<String> {
         sentences.push(lift_hold(client, asset, epoch).await);
     }
     if bill.awaits_seals() {
-        sentences.push(GET_SEALS.to_owned());
+        let may_seal = seal_right::may_seal(client).await;
+        let remedy = seal_right::how_to_seal(may_seal, proof.period.first.get(), proof.period.last.get());
+        sentences.push(format!(
+            "{SEND_VALUES}. If the nodes don't seal automatically, {remedy}"
+        ));
     }
     Some(sentences.join(". "))
 }
 
 /// A proof lacks the cause of a hold, which may lie below the asset, or with a partner that this key can't read.
 async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
-    let seal = format!("`gridseal seal --from {epoch} --to {epoch}`");
+    let seal = if seal_right::may_seal(client).await {
+        format!("`gridseal seal --from {epoch} --to {epoch}`")
+    } else {
+        format!(
+            "Sealing epoch {epoch}, which {} can do,",
+            seal_right::SEALING_PARTY
+        )
+    };
+
     if let Some(asset) = asset
         && let Ok(approval) = client
             .fetch(0, &audit::RequestApproval::new().asset_id(asset).epoch(epoch))
@@ -56,7 +71,7 @@ async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
     {
         let (name, remedy) = (quoted_id(asset), held::approve(asset, epoch));
         return format!(
-            "Each seal of {name} needs approval: {remedy}. Then {seal} seals it, or names what else holds it"
+            "Each seal of {name} needs approval: {remedy}. {seal} then seals it, or names what else holds it"
         );
     }
     format!(

@@ -3,7 +3,7 @@
 use protocol::request::balancing;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
-use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::printed_commands::quoted;
 use crate::cli::text;
 use server::bill::Proof;
 use server::client::{ApiRequest, Client, Error};
@@ -119,16 +119,16 @@ pub(super) fn lines(diagnoses: &[Diagnosis], proof: &Proof) -> Vec<String> {
     let mut lines = Vec::new();
     for cause in causes.iter().take(MAX_LINES) {
         let level = if cause.warning { "warning" } else { "note" };
-        lines.push(as_called(&format!("{level}: {}", cause.message)));
+        lines.push(format!("{level}: {}", cause.message));
     }
     if causes.len() > MAX_LINES {
-        lines.push(as_called(&format!(
+        lines.push(format!(
             "note: `gridseal call balancing.diagnosis {} from={} to={}` lists {} more",
             quoted(&format!("assetId={}", proof.asset)),
             proof.period.first,
             proof.period.last,
             causes.len() - MAX_LINES
-        )));
+        ));
     }
     lines
 }

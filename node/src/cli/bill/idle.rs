@@ -7,6 +7,7 @@ use protocol::request::contract;
 use protocol::response::books::contract::ContractFields;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
+use super::wrong_direction;
 use server::bill::{Bill, Proof};
 use server::client::Client;
 
@@ -57,9 +58,9 @@ pub(super) async fn warning(
         1 => "an active contract",
         _ => "active contracts",
     };
+    let advice = wrong_direction::advice(client, proof, &Vec::from_iter(idle.values().take(NAMED))).await;
     Some(format!(
-        "{subject} delivered nothing in this period: {}. If you expected a delivery, check the meter values of both sides: energy that \
-         is fed in has a minus sign, as in drawn=-1.5kWh",
+        "{subject} delivered nothing in this period: {}. {advice}",
         named.join("; ")
     ))
 }

@@ -9,6 +9,7 @@ mod idle;
 mod owner;
 mod reconcile;
 mod sent;
+mod wrong_direction;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use self::sent::{NewBill, Sent};
 use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
-use super::support::wait_notice::with_notices;
+use super::support::seal_right;
 use super::{Failure, text};
 use server::base::output;
 use server::bill::{Bill, Format, Period, Proof, Since, Unconfirmed};
@@ -96,7 +97,7 @@ impl Command {
         let earlier = sent.as_ref().and_then(|sent| sent.earlier.as_ref());
 
         let client = self.connection.connect(PATIENCE).await?;
-        let client = with_notices(client).with_bill_timeout(Duration::from_secs(self.timeout.into()));
+        let client = client.with_bill_timeout(Duration::from_secs(self.timeout.into()));
         let (proof, bill) = self.await_bill(&client, earlier).await?;
         warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
         if has_future_epochs(&proof) {
@@ -147,7 +148,7 @@ impl Command {
                 sent,
                 proof: &proof,
                 out: self.out.as_deref(),
-                connection: self.connection.as_options(),
+                may_seal: seal_right::may_seal(&client).await,
             };
             let today = async |period: Period| fetch(&client, request_for(&proof, &period)).await;
             reconciliation.report(today).await?;
@@ -219,7 +220,7 @@ impl Command {
                 unchecked = fewer;
             } else if self.wait && has_time && bill.why_unconfirmed() != Some(Unconfirmed::Earlier) {
                 if !std::mem::replace(&mut has_waited, true) {
-                    for obstacle in advice::obstacles(client, &bill).await {
+                    for obstacle in advice::obstacles(client, &proof, &bill).await {
                         text::note(&format!("Waiting up to {} s, because {obstacle}.", self.timeout));
                     }
                 }
@@ -227,10 +228,10 @@ impl Command {
                 sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
             } else if self.wait || self.strict || self.complete {
                 return Err(Failure::Refused(
-                    advice::obstacles(client, &bill).await.join(".\nAlso, "),
+                    advice::obstacles(client, &proof, &bill).await.join(".\nAlso, "),
                 ));
             } else {
-                for obstacle in advice::obstacles(client, &bill).await {
+                for obstacle in advice::obstacles(client, &proof, &bill).await {
                     text::note(&format!("warning: {obstacle}."));
                 }
                 if bill.why_unconfirmed() != Some(Unconfirmed::Earlier) {

@@ -10,7 +10,8 @@ use super::amounts::Amounts;
 use super::chain::{self, Charge, Coverage, Part, SentBill};
 use super::files;
 use super::sent::{self, Sent};
-use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::printed_commands::{command_line, quoted, shell_option};
+use crate::cli::support::seal_right;
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Invalid, Period, Proof};
 
@@ -22,8 +23,7 @@ pub(super) struct Reconciliation<'a> {
     /// The new bill, which counts as sent.
     pub(super) proof: &'a Proof,
     pub(super) out: Option<&'a Path>,
-    /// The options with which a printed command reaches the same nodes.
-    pub(super) connection: String,
+    pub(super) may_seal: bool,
 }
 
 pub(super) fn invalid(why: Invalid) -> Failure {
@@ -103,10 +103,9 @@ impl Reconciliation<'_> {
             }
             if let Some(why) = bill.why_not_final() {
                 warn(&format!(
-                    "{} is not final, so its amount may still change: {why}. Run `gridseal seal {}{}`, and bill again",
+                    "{} is not final, so its amount may still change: {why}. If the nodes don't seal automatically, {}. Then bill again",
                     self.describe(period),
-                    self.options(period),
-                    self.connection
+                    seal_right::how_to_seal(self.may_seal, period.first.get(), period.last.get())
                 ));
             }
             return proof.amounts().map(Amounts::from).map_err(invalid);
@@ -146,18 +145,17 @@ impl Reconciliation<'_> {
     /// The command that bills a part's difference.
     fn command(&self, part: &Part) -> String {
         let period = self.period(part);
-        let mut options = format!("{} --wait{}", self.options(&period), self.connection);
+        let mut options = format!("{} --wait", self.options(&period));
         if self.sent.is_folder || part.coverage != Coverage::Gap {
-            options += &format!(" --since {}", quoted(&self.sent.path.to_string_lossy()));
+            options += &format!(" {}", shell_option("since", &self.sent.path.to_string_lossy()));
         }
         options += &self.sent.limit.as_option();
-        options += &format!(" --out {}", quoted(&self.unused_name(&period).to_string_lossy()));
+        options += &format!(
+            " {}",
+            shell_option("out", &self.unused_name(&period).to_string_lossy())
+        );
 
-        let asset = quoted(self.proof.asset.as_str());
-        if self.proof.asset.as_str().starts_with('-') {
-            return format!("gridseal bill {options} -- {asset}");
-        }
-        format!("gridseal bill {asset} {options}")
+        command_line("bill", &[self.proof.asset.as_str()], &options)
     }
 
     fn unused_name(&self, period: &Period) -> PathBuf {
@@ -235,7 +233,7 @@ impl Reconciliation<'_> {
 }
 
 fn warn(message: &str) {
-    text::note(&as_called(&format!("warning: {message}")));
+    text::note(&format!("warning: {message}"));
 }
 
 /// The total, and its parts if it has several.

@@ -46,6 +46,9 @@ pub(super) struct Break {
     /// For delay: the milliseconds to add to each round trip; 50 by default.
     #[arg(long, value_name = "MS", requires = "nodes")]
     ms: Option<u64>,
+    /// Nodes to contact, as host:port; by default those of the cluster file.
+    #[arg(long, value_name = "URL")]
+    node: Vec<String>,
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
@@ -100,7 +103,7 @@ fn target(text: &str) -> Result<Target, &'static str> {
 impl Break {
     pub(super) async fn run(self) -> Result<(), Failure> {
         self.check_node_count()?;
-        let addresses = client::addresses(&[], self.cluster.as_deref())?;
+        let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&addresses).await?;
         let client = Client::new(addresses, PATIENCE);
         let mut faults = send(&client, &ApiRequest::get(PATH)).await?;

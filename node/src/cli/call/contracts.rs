@@ -8,7 +8,6 @@ use protocol::review::{SentContracts, boundary_note};
 
 use super::surprises::{fetch_clock, items};
 use crate::cli::support::ppas;
-use crate::cli::support::program_name::as_called;
 use server::client::{ApiRequest, ApiResponse, Client};
 
 /// A merit order may have a note on each of thousands of contracts.
@@ -61,10 +60,7 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
         let more = notes.drain(MOST_NOTES..).count();
         notes.push(format!("{more} more notes are left out"));
     }
-    notes
-        .iter()
-        .map(|note| as_called(&format!("note: {note}")))
-        .collect()
+    notes.iter().map(|note| format!("note: {note}")).collect()
 }
 
 async fn ends_on_boundary(request: &ApiRequest, answer: &ApiResponse) -> Option<String> {

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use tokio::time::timeout;
 
 use super::surprises::items;
-use crate::cli::support::program_name::quoted;
+use crate::cli::printed_commands::quoted;
 use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
 /// How long the command waits for a read that it needs only for a note.

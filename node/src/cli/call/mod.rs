@@ -19,11 +19,11 @@ use protocol::response::books::write::Written;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
+use super::printed_commands::as_called;
 use super::support::admin::BACKUP_WARNING;
 use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
 use super::support::epoch_clock::EpochClock;
-use super::support::program_name::as_called;
 use super::support::wait_notice::with_notices;
 use super::{Failure, text};
 use server::api;
@@ -100,9 +100,7 @@ impl Call {
         if self.action.is_none() && !self.pipe {
             output::print_text(help::list())
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")))?;
-            text::note(&as_called(
-                "`gridseal call ACTION --help` describes an action and its parameters.",
-            ));
+            text::note("`gridseal call ACTION --help` describes an action and its parameters.");
             return Ok(());
         }
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
@@ -181,11 +179,7 @@ impl Call {
 /// What the user should know about a response, besides its body.
 fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
     let pending = answer.pending();
-    let mut notes = Vec::from_iter(
-        pending
-            .iter()
-            .map(|waiting| as_called(&format!("{action}: {waiting}"))),
-    );
+    let mut notes = Vec::from_iter(pending.iter().map(|waiting| format!("{action}: {waiting}")));
     let is_dated = || {
         answer
             .decode::<Written>()
@@ -196,10 +190,10 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
             Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
         }
         "access.replaceKey" | "access.setAdmins" if answer.is_ok() => Some(BACKUP_WARNING.to_owned()),
-        "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(as_called(
+        "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(
             "If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: \
-             gridseal call access.list --key data/admin.key",
-        )),
+             gridseal call access.list".to_owned(),
+        ),
         "access.revoke" if is_dated() => Some(
             "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),
         ),
@@ -231,8 +225,8 @@ fn ignored(last: &CounterReading) -> String {
         Some(Ignored::Lower) => ("is lower than", exchange),
         Some(Ignored::NotNewer) => (
             "is not newer than",
-            ". To correct the time before that, import the stored readings: gridseal import FILE --counter \
-             --replace-label virtual_1 --replace-label virtual_2",
+            ". To correct the time before that, import the stored readings: `gridseal import FILE --counter \
+             --replace-label virtual_1 --replace-label virtual_2`",
         ),
         None => ("is lower or not newer than", exchange),
     };

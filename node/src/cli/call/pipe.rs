@@ -8,8 +8,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{JSON, notes};
+use crate::cli::printed_commands::as_called;
 use crate::cli::support::client::print;
-use crate::cli::support::program_name::as_called;
 use crate::cli::{Failure, text};
 use server::api;
 use server::client::{ApiRequest, Client};
@@ -47,7 +47,11 @@ async fn call(client: &Client, request: &ApiRequest) -> Value {
         Err(failure) => return json!({"exit_code": failure.code(), "message": describe(&failure)}),
     };
     let notes = notes(&request.action, &answer);
-    let mut lines = Vec::from_iter(notes.iter().map(|note| text::printable(note).into_owned()));
+    let mut lines = Vec::from_iter(
+        notes
+            .iter()
+            .map(|note| text::printable(&as_called(note)).into_owned()),
+    );
     let refusal = (!answer.is_ok()).then(|| answer.clone().ok(&request.action));
     let refusal = refusal.and_then(Result::err).map(Failure::from);
     lines.extend(refusal.as_ref().map(describe));

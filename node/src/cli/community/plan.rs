@@ -12,10 +12,10 @@ use protocol::response::books::community::CommunityLayout;
 use super::changes;
 use super::shared::{FILE, Session, Target};
 use super::wording::some_of;
-use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::printed_commands::{command_line, quoted, shell_option};
+pub(super) use crate::cli::text::say;
 use crate::cli::{Failure, text};
 use server::client::ApiRequest;
-use server::outln;
 
 /// Show what `apply` would change in the cluster, and who must sign. It changes nothing.
 #[derive(Debug, Args)]
@@ -44,16 +44,16 @@ impl Command {
     }
 }
 
-pub(super) fn say(line: &str) {
-    outln!("{}", text::printable(&as_called(line)));
-}
-
 /// A subcommand for the same file and variant.
 pub(super) fn command(session: &Session, name: &str) -> String {
     let variant = session.operation.variant.as_deref();
-    let variant = variant.map(|variant| format!(" --variant {}", quoted(variant)));
-    let file = quoted(&session.file.to_string_lossy());
-    format!("gridseal community {name} {file}{}", variant.unwrap_or_default())
+    let options = variant.map(|variant| shell_option("variant", variant));
+    let file = session.file.to_string_lossy();
+    command_line(
+        &format!("community {name}"),
+        &[&file],
+        &options.unwrap_or_default(),
+    )
 }
 
 /// How to get the role that `apply` needs.

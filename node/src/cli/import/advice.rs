@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::window::Window;
-use crate::cli::support::program_name::{as_called, quoted};
+use crate::cli::printed_commands::shell_option;
+use crate::cli::support::seal_right;
 use crate::cli::table::thousands;
 
 /// The number of meters or labels that a list names.
@@ -34,11 +35,10 @@ impl LateMeters {
 
         Some(format!(
             "note: {} quarter-hours had been sealed without {}, so they had to be corrected. It is faster, and takes less disk space, to \
-             seal once: give all files to one `{}`, or import them without --seal and then run `{}`",
+             seal once: give all files to one import with --seal, or import them without it and then {}",
             thousands(self.epochs.len() as i128),
             list(self.meters.iter()),
-            as_called("gridseal import --seal"),
-            as_called("gridseal seal")
+            seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?)
         ))
     }
 }
@@ -62,16 +62,11 @@ pub(super) fn labels(window: &Window) -> String {
 /// Says that an import doesn't replace all that these meters had. `None` without any meter.
 pub(super) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
     let first = meters.first()?;
-    let meter = if meters.len() == 1 {
-        quoted(first)
-    } else {
-        "METER".to_owned()
-    };
+    let clear = shell_option("clear", if meters.len() == 1 { first } else { "METER" });
     Some(format!(
-        "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `{} {meter} --from DAY \
+        "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `gridseal import {clear} --from DAY \
          --to DAY --zone ZONE` for its whole period, and then import all right files of that period",
-        list(meters.iter()),
-        as_called("gridseal import --clear")
+        list(meters.iter())
     ))
 }
 

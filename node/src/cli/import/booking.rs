@@ -2,6 +2,7 @@
 //!
 //! An interrupted import can be rerun and books nothing twice. Files are reread for each range of epochs that fits in memory.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -19,6 +20,7 @@ use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
 use super::sending::Sender;
 use super::shares::Shares;
 use super::window::{Entry, Files, Overruled, Window};
+use crate::cli::support::seal_right;
 use server::client::Client;
 
 /// The numbers of imported values by outcome.
@@ -36,6 +38,20 @@ pub(super) struct Booked {
 }
 
 impl Booked {
+    /// How to get late values into the bills. `counts` has the number of imported values by epoch.
+    pub(super) async fn sealing_advice(self, client: &Client, counts: &BTreeMap<u64, u64>) -> Option<String> {
+        if self.late == 0 || self.sealed > 0 {
+            return None;
+        }
+
+        let first = *counts.keys().next()?;
+        let last = *counts.keys().next_back()?;
+        let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, first, last);
+        Some(format!(
+            "note: bills include the late values after a new seal. If the nodes don't seal automatically, {remedy}"
+        ))
+    }
+
     pub(super) fn json(self, estimated: u64) -> serde_json::Value {
         let Self {
             booked,
@@ -74,8 +90,6 @@ impl fmt::Display for Booked {
         }
         if self.sealed > 0 {
             write!(f, ", {sealed} epochs sealed")?;
-        } else if self.late > 0 {
-            write!(f, " (`gridseal seal` includes them)")?;
         }
         Ok(())
     }

@@ -18,7 +18,7 @@ use super::sending::Sender;
 use super::window::{Entry, Window, tidy};
 use crate::cli::progress::Progress;
 use crate::cli::support::epoch_clock::{EpochClock, LAST};
-use crate::cli::support::program_name::as_called;
+use crate::cli::support::seal_right;
 use crate::cli::table::thousands;
 use crate::cli::{Failure, call, text};
 use server::bill::Period;
@@ -147,7 +147,7 @@ impl Request<'_> {
             }
         }
         sent?;
-        self.report(&plan, sender.sealed)
+        self.report(client, &plan, sender.sealed).await
     }
 
     async fn plan<'w>(&self, lookup: &Lookup<'_>, window: &'w Window) -> Result<Plan<'w>, Failure> {
@@ -183,7 +183,7 @@ impl Request<'_> {
         Ok(())
     }
 
-    fn report(&self, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
+    async fn report(&self, client: &Client, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
         let cleared = plan.count(|fate| fate == Fate::Cleared);
         if self.json {
             let kept = plan.count(|fate| fate != Fate::Cleared);
@@ -206,9 +206,10 @@ impl Request<'_> {
         if let (Some(first), Some(last)) = (plan.epochs.first(), plan.epochs.last()) {
             text::note("Cleared values count as estimates of 0 until you import the right ones.");
             if !self.seal {
-                text::note(&as_called(&format!(
-                    "After that, run `gridseal seal --from {first} --to {last}`, unless the nodes seal automatically."
-                )));
+                let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last);
+                text::note(&format!(
+                    "After that, {remedy}, unless the nodes seal automatically."
+                ));
             }
         }
         Ok(())

@@ -17,7 +17,6 @@ mod reading;
 mod registers;
 mod review;
 mod save_layout;
-mod seal_right;
 mod sending;
 mod shares;
 mod survey;
@@ -29,6 +28,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::support::client::Credentials;
+use super::support::seal_right;
 use super::table::thousands;
 use super::{Failure, call, text, totals};
 use figures::Preview;
@@ -163,6 +163,9 @@ impl Import {
             "{booked}; {} of the values are estimates",
             thousands(estimated.into())
         );
+        if let Some(advice) = booked.sealing_advice(&client, &counts).await {
+            text::note(&advice);
+        }
         Ok(())
     }
 }

@@ -7,9 +7,9 @@ use ed25519_dalek::SigningKey;
 use ledger::state::rules_version::NEWEST;
 
 use crate::cli::Failure;
+use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
-use crate::cli::support::program_name::as_called;
 use crate::cli::support::{cards, cluster_file, dial_out};
 use server::base::config::{Cluster, Tls};
 use server::base::seams::{Clock as _, SystemClock};

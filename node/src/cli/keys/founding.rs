@@ -6,9 +6,9 @@ use clap::Args;
 use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, NodeId};
 
+use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
-use crate::cli::support::program_name::as_called;
 use crate::cli::support::{cards, dial_out, fixed_settings};
 use crate::cli::{ClusterPaths, Failure, table};
 use server::base::config::Cluster;

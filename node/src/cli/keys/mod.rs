@@ -14,8 +14,8 @@ use ledger::query::certificate::Proof;
 use protocol::request;
 use serde_json::json;
 
+use super::printed_commands::as_called;
 use super::rules::FirstRules;
-use super::support::program_name::as_called;
 use super::support::{cards, client, cluster_file, fixed_settings, member_files};
 use super::{ClusterPaths, Failure, table, verify};
 use server::client::Client;

@@ -10,10 +10,10 @@ use ledger::{Action, Genesis, NodeId};
 use serde_json::json;
 
 use super::PATIENCE;
+use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::{self, AdminOptions};
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
-use crate::cli::support::program_name::as_called;
 use crate::cli::support::{cards, client, dial_out, leader};
 use crate::cli::{Failure, text};
 use protocol::request::cluster;

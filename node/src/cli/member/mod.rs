@@ -20,12 +20,12 @@ use protocol::response::node::status::Status;
 use serde::Deserialize as _;
 use serde_json::json;
 
+use super::printed_commands::{as_called, shell_option};
 use super::support::member_files::{self, MemberFiles};
 use super::support::poll::Poll;
-use super::support::program_name::as_called;
 use super::support::wait_notice::WaitNotice;
 use super::support::{admin, cards, client, dial_out, leader};
-use super::{Failure, table};
+use super::{Failure, table, text};
 use server::backend::ChangeRefusal;
 use server::base::config::{Cluster, check_address};
 use server::keys::identity::{self, key_x, parse_key_x};
@@ -39,9 +39,6 @@ const ORDERED: &str = "the change is committed, but not complete yet: a node bec
                        change when a majority of the new ones responds";
 /// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
-/// The message for a node that only this party's files list.
-const NEVER_JOINED: &str = "That node never became a member. If you signed its addition, withdraw \
-                            both requests: gridseal pending --signed --key data/admin.key";
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long to wait for a starting or busy node to respond.
@@ -218,7 +215,12 @@ impl Member {
                     if status.member(id).is_none() {
                         files.write()?;
                         if !status.former_members.contains(&id) {
-                            errln!("{}", as_called(NEVER_JOINED));
+                            let key = identity::admin_key_path(&self.options.data());
+                            text::note(&format!(
+                                "That node never became a member. If you signed its addition, withdraw both requests: gridseal pending \
+                                 --signed {}",
+                                shell_option("key", &key.to_string_lossy())
+                            ));
                         }
                         wait(&client, id, Membership::Gone).await?;
                         warn_if_unendorsed(&client).await;
@@ -250,10 +252,9 @@ impl Member {
         if let Some(files) = shortened {
             files.write()?;
             if pending.is_some() {
-                errln!(
-                    "Your files no longer list node {id}. If the others decline, restore it with: {} CARD --id {id}",
-                    as_called("gridseal member add")
-                );
+                text::note(&format!(
+                    "Your files no longer list node {id}. If the others decline, restore it with: gridseal member add CARD --id {id}"
+                ));
             }
         }
         if pending.is_none() {
@@ -267,6 +268,7 @@ impl Member {
             _ if has_address && done != MOVED => certified_only(&client, &self.options.data(), id).await,
             _ => None,
         };
+        let warning = warning.as_deref().map(as_called);
         if self.options.json {
             warning.inspect(|warning| errln!("{warning}"));
             return client::print(&answer.body, false);

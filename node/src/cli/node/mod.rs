@@ -27,7 +27,7 @@ use self::file_monitor::{MemberMonitor, Watched};
 use self::host_monitor::HostMonitor;
 use self::join::Join;
 use self::log_queue::LogQueue;
-use super::support::program_name::quoted;
+use super::printed_commands::quoted;
 use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
 use server::base::config::Actors;

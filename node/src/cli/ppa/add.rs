@@ -14,8 +14,8 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, NewPpa, Request};
 use super::wording::{self, cents, how_to_replace, kwh, say};
 use super::{place, resealing};
+use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::support::ppas;
-use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, text};
 use server::base::quantity;
 
@@ -223,11 +223,8 @@ impl Add {
                 "It waits for the operator of {}, who runs:",
                 quoted(&offer.offered_to)
             ));
-            say(&format!(
-                "  gridseal approve {} --terms {} --key FILE",
-                quoted(&self.id),
-                offer.terms.0
-            ));
+            let options = format!("--terms {} --key FILE", offer.terms.0);
+            say(&format!("  {}", command_line("approve", &[&self.id], &options)));
         }
     }
 
@@ -324,13 +321,14 @@ fn how_to_correct(ppa: &Ppa) -> String {
         return format!("{}. Other terms need a new id", still_open(ppa));
     }
     format!(
-        "For a new price or energy, use `gridseal ppa change {}`. To correct any other term, {}",
-        quoted(ppa.id()),
+        "For a new price or energy, use `{}`. To correct any other term, {}",
+        command_line("ppa change", &[ppa.id()], ""),
         how_to_replace(ppa.id())
     )
 }
 
 fn still_open(proposal: &Ppa) -> String {
     let id = quoted(proposal.id());
-    format!("The proposal {id} can still be approved, unless you withdraw it with `gridseal ppa end {id}`")
+    let end = command_line("ppa end", &[proposal.id()], "");
+    format!("The proposal {id} can still be approved, unless you withdraw it with `{end}`")
 }

@@ -15,7 +15,7 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{cents, kwh, say};
 use super::{resealing, rivals};
-use crate::cli::support::program_name::quoted;
+use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::{Failure, text};
 use server::base::quantity;
 use server::client::ApiResponse;
@@ -225,7 +225,8 @@ fn check_changeable(session: &Session<'_>, ppa: &Ppa, first: u64) -> Result<(), 
         let end = session.calendar.show(lifetime.end);
         format!("{id} ends at {end}, before this change; give an earlier --from, such as `start`")
     } else if ppa.is_proposal() {
-        format!("{id} is only proposed; drop it with `gridseal ppa end {id}`, and add it under a new id")
+        let end = command_line("ppa end", &[ppa.id()], "");
+        format!("{id} is only proposed; drop it with `{end}`, and add it under a new id")
     } else {
         return Ok(());
     }))

@@ -4,7 +4,7 @@ use protocol::Call as _;
 use protocol::request::access::{Pending, Withdraw};
 use protocol::response::books::ppa::Ppa;
 
-use super::session::Session;
+use super::session::{Session, withdrawal};
 use super::waiting::{self, Request, Waiting};
 use super::wording::say;
 use crate::cli::Failure;
@@ -65,7 +65,7 @@ pub(super) async fn resolve(
                 "Your earlier {}. To withdraw it:",
                 old.describe(calendar)
             ));
-            say(&session.withdrawal(old.digest));
+            say(&withdrawal(old.digest));
         }
     }
     Ok(())
@@ -93,7 +93,7 @@ fn refusal(session: &Session<'_>, conflicts: &[Waiting], harm: Option<String>) -
         ));
         lines.push(format!("  gridseal approve {} --key FILE", old.digest));
         lines.push("or withdraw it, which repeating your command with --force also does:".to_owned());
-        lines.push(session.withdrawal(old.digest));
+        lines.push(withdrawal(old.digest));
     }
     lines.extend(harm.map(|harm| format!("It also needs --force because {harm}.")));
     Failure::Refused(lines.join("\n"))

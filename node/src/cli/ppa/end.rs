@@ -15,7 +15,7 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{how_to_replace, say};
 use crate::cli::Failure;
-use crate::cli::support::program_name::quoted;
+use crate::cli::printed_commands::quoted;
 
 /// End a PPA, so that it delivers nothing from a date on. With --from start, it never delivered.
 ///

@@ -5,7 +5,7 @@ use std::fmt;
 use proofs::bill::is_of_community;
 use protocol::response::books::ppa::Ppa;
 
-use crate::cli::support::program_name::quoted;
+use crate::cli::printed_commands::quoted;
 
 /// A generated contract without a limit has at least this many watt-hours.
 pub(super) const UNLIMITED: i64 = 1 << 32;

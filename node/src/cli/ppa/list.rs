@@ -13,10 +13,10 @@ use super::order::{later_orders, ranked};
 use super::session::PATIENCE;
 use super::waiting::{self, Kind, Waiting};
 use super::wording::{cents, kwh, names, say};
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, print};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
-use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, table, text};
 use server::client::Client;
 use server::outln;
@@ -103,7 +103,10 @@ impl List {
     async fn requests(&self, client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
         let mut requests = Vec::new();
         for signed in [true, false] {
-            requests.extend(waiting::read(client, access::Pending::new().signed(signed), ppas).await?);
+            for mut waiting in waiting::read(client, access::Pending::new().signed(signed), ppas).await? {
+                waiting.awaits_reader = !signed && client.signer().is_some();
+                requests.push(waiting);
+            }
         }
         requests.sort_by_key(|waiting| (waiting.request.from, waiting.digest));
         requests.dedup_by_key(|waiting| waiting.digest);
@@ -170,7 +173,8 @@ fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar, is_pr
 
     for waiting in requests {
         say(&format!("The {}:", waiting.describe(calendar)));
-        say(&format!("  gridseal approve {} --key FILE", waiting.digest));
+        let key = if waiting.awaits_reader { "" } else { " --key FILE" };
+        say(&format!("  gridseal approve {}{key}", waiting.digest));
     }
 }
 

@@ -16,8 +16,8 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{self, names, say};
 use crate::cli::Failure;
+use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::support::ppas;
-use crate::cli::support::program_name::quoted;
 
 /// Set a seller's merit order: which PPAs are served first when its energy isn't enough for all.
 ///
@@ -154,17 +154,12 @@ pub(super) fn command(session: &Session<'_>, seller: &str, ids: &[&str], from: u
     if force {
         options += " --force";
     }
-    if session.operates(seller) {
-        options += &session.key_option();
+    if !session.operates(seller) {
+        options += " --key FILE";
     }
 
     let words: Vec<&str> = [seller].into_iter().chain(ids.iter().copied()).collect();
-    let arguments = words.iter().copied().map(quoted).collect::<Vec<_>>().join(" ");
-    // Another party may have chosen an id that looks like an option.
-    if words.iter().any(|word| word.starts_with('-')) {
-        return format!("  gridseal ppa order {options} -- {arguments}");
-    }
-    format!("  gridseal ppa order {arguments} {options}")
+    format!("  {}", command_line("ppa order", &words, &options))
 }
 
 /// The epochs from the first start to the last end of those that aren't void.

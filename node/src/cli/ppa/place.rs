@@ -5,7 +5,7 @@ use protocol::response::books::ppa::Ppa;
 use super::order::{self, later_orders, ranked, split_pool};
 use super::session::Session;
 use super::wording::{how_to_replace, names, say};
-use crate::cli::support::program_name::quoted;
+use crate::cli::printed_commands::quoted;
 
 /// The maximum number of PPAs that a sentence names.
 const MAX_NAMED: usize = 10;

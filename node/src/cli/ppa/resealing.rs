@@ -8,6 +8,7 @@ use protocol::response::books::contract::ContractFields;
 use super::booked::Booked;
 use super::session::Session;
 use super::wording::say;
+use crate::cli::support::seal_right;
 
 /// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.
 pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {
@@ -21,7 +22,7 @@ pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed:
     if ended.is_empty() || ended.end - ended.start > MOST_EPOCHS {
         return advise_where(session, Booked::Anywhere, changed).await;
     }
-    report(session, &[ended]);
+    report(session, &[ended]).await;
     true
 }
 
@@ -34,9 +35,9 @@ pub(super) async fn advise_where(session: &Session<'_>, booked: Booked<'_>, chan
 
     match booked.periods(&session.client, ended.clone()).await {
         Ok(periods) if periods.is_empty() => return false,
-        Ok(periods) => report(session, &periods),
+        Ok(periods) => report(session, &periods).await,
         // The write has succeeded, so a failed read must not fail the command.
-        Err(_) => report(session, &[ended]),
+        Err(_) => report(session, &[ended]).await,
     }
     true
 }
@@ -45,11 +46,26 @@ fn ended(session: &Session<'_>, epochs: &Range<u64>) -> Range<u64> {
     epochs.start..epochs.end.min(session.calendar.current())
 }
 
-fn report(session: &Session<'_>, periods: &[Range<u64>]) {
+async fn report(session: &Session<'_>, periods: &[Range<u64>]) {
     if session.seals_itself {
         return say(
             "This reaches epochs that have ended. Their bills are final once the nodes have sealed them.",
         );
+    }
+
+    if !seal_right::may_seal(&session.client).await {
+        say(&format!(
+            "This reaches epochs that have ended. Once their values are booked, ask {} to seal them for final bills:",
+            seal_right::SEALING_PARTY
+        ));
+        for period in periods {
+            say(&format!(
+                "  the epochs from {} to {}",
+                period.start,
+                period.end - 1
+            ));
+        }
+        return;
     }
 
     say("This reaches epochs that have ended. Once their values are booked, seal them for final bills:");

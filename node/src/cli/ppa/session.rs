@@ -16,10 +16,10 @@ use serde_json::json;
 use super::booked::Booked;
 use super::calendar::Calendar;
 use super::wording::say;
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, random_key};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
-use crate::cli::support::program_name::quoted;
 use crate::cli::{Failure, text};
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
 use server::keys::identity::key_x;
@@ -52,6 +52,11 @@ pub(super) struct Session<'a> {
     operated: Option<Vec<Scope>>,
     /// Whether the key is known to be in a cluster that seals by its own policy.
     pub(super) seals_itself: bool,
+}
+
+/// The indented command that withdraws a waiting request.
+pub(super) fn withdrawal(digest: Digest) -> String {
+    format!("  gridseal call access.withdraw digest={digest}")
 }
 
 impl<'a> Session<'a> {
@@ -159,22 +164,6 @@ impl<'a> Session<'a> {
 
     pub(super) fn is_forced(&self) -> bool {
         self.options.force
-    }
-
-    /// This command's `--key`, if it has one, for the commands that it prints.
-    pub(super) fn key_option(&self) -> String {
-        match &self.options.connection.credentials.key {
-            Some(file) => format!(" --key {}", quoted(&file.to_string_lossy())),
-            None => String::new(),
-        }
-    }
-
-    /// The indented command that withdraws a waiting request.
-    pub(super) fn withdrawal(&self, digest: Digest) -> String {
-        format!(
-            "  gridseal call access.withdraw digest={digest}{}",
-            self.key_option()
-        )
     }
 
     /// Refuses for this reason, unless `--force` is given.
@@ -299,7 +288,7 @@ impl<'a> Session<'a> {
         say(&format!("  gridseal approve {} --key FILE", waiting.pending.0));
         if deferred_until.is_none() {
             say("Until then, you can withdraw it:");
-            say(&self.withdrawal(waiting.pending.0));
+            say(&withdrawal(waiting.pending.0));
         }
         true
     }

@@ -10,8 +10,8 @@ use serde_json::json;
 use super::calendar::Calendar;
 use super::wording::{cents, kwh, names};
 use crate::cli::Failure;
+use crate::cli::printed_commands::quoted;
 use crate::cli::signing::decode_action;
-use crate::cli::support::program_name::quoted;
 use server::client::{Client, missing_in_words};
 
 /// A write about PPAs. A repeated command makes an equal request.
@@ -167,6 +167,8 @@ impl Request {
 pub(super) struct Waiting {
     pub(super) request: Request,
     pub(super) digest: Digest,
+    /// Whether the reader is known to be one of those who must sign it.
+    pub(super) awaits_reader: bool,
     missing: Missing,
     /// The epoch from which it applies even without them.
     pub(super) deferred_until: Option<u64>,
@@ -243,6 +245,7 @@ pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Resul
                 found.push(Waiting {
                     request,
                     digest,
+                    awaits_reader: false,
                     missing: item.missing,
                     deferred_until: item.deferred_until,
                     caveats: caveats(&action, ppas),

@@ -4,8 +4,8 @@ use billing::money::decimal;
 use ledger::ContractId;
 use protocol::input::ids::normalized;
 
-use crate::cli::support::program_name::{as_called, quoted};
-use crate::cli::text;
+use crate::cli::printed_commands::{command_line, quoted};
+pub(super) use crate::cli::text::say;
 
 /// Reads the id of a PPA or an asset, in the form in which a node stores it.
 pub(in crate::cli) fn id(text: &str) -> Result<String, String> {
@@ -38,12 +38,7 @@ pub(super) fn names<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
 /// How to correct a term that no version can change.
 pub(super) fn how_to_replace(id: &str) -> String {
     format!(
-        "void it with `gridseal ppa end {} --from start`, and add it again under a new id",
-        quoted(id)
+        "void it with `{}`, and add it again under a new id",
+        command_line("ppa end", &[id], "--from start")
     )
-}
-
-/// Prints a line that may contain commands and other parties' ids.
-pub(super) fn say(line: &str) {
-    server::outln!("{}", text::printable(&as_called(line)));
 }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use ledger::log::voters::Members;
 use ledger::{Genesis, NodeId};
 
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::local_nodes::at;
-use crate::cli::support::program_name::quoted;
 use crate::cli::support::{cluster_file, disk_source, fixed_settings};
 use crate::cli::{ClusterPaths, Failure};
 use server::base::config::{Cluster, Tls};

@@ -9,8 +9,8 @@ use serde_json::json;
 use super::context::Calendar;
 use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
+use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::support::client;
-use crate::cli::support::program_name::{as_called, quoted};
 use crate::cli::{Failure, text};
 use server::api::{quoted_id, summary, summary_epochs};
 use server::client::{ApiRequest, missing_in_words};
@@ -70,7 +70,7 @@ impl Pending {
                 quoted_id(asset)
             ));
             let asset = quoted(&format!("assetId={asset}"));
-            self.show_command("approve", &format!("call audit.approve {asset} epoch={epoch}"));
+            show_command("approve", &format!("call audit.approve {asset} epoch={epoch}"));
         }
         if actions.len() + proposals.len() + approvals.len() == 0 {
             say(match (self.signed, key) {
@@ -105,16 +105,11 @@ impl Pending {
         }
         let cancel = format!("call contract.cancel {}", quoted(&format!("contractId={id}")));
         if self.signed {
-            self.show_command("withdraw", &cancel);
+            show_command("withdraw", &cancel);
         } else {
-            // The other side chose the id, which must not be taken for an option.
-            let (digest, word) = (proposal.digest, quoted(id));
-            let command = match id.starts_with('-') {
-                true => format!("approve --terms {digest}{} -- {word}", self.options()),
-                false => format!("approve {word} --terms {digest}{}", self.options()),
-            };
-            say(&as_called(&format!("  To confirm: gridseal {command}")));
-            self.show_command("decline", &cancel);
+            let confirm = command_line("approve", &[id], &format!("--terms {}", proposal.digest));
+            text::say(&format!("  To confirm: {confirm}"));
+            show_command("decline", &cancel);
         }
         Ok(())
     }
@@ -143,37 +138,13 @@ impl Pending {
             expires.unwrap_or_default().strftime("%Y-%m-%d %H:%M UTC")
         ));
         match self.signed {
-            true => self.show_command("withdraw", &format!("call access.withdraw digest={digest}")),
-            false => self.show_command("approve", &format!("approve {digest}")),
+            true => show_command("withdraw", &format!("call access.withdraw digest={digest}")),
+            false => show_command("approve", &format!("approve {digest}")),
         }
         Ok(())
     }
+}
 
-    fn show_command(&self, purpose: &str, arguments: &str) {
-        say(&as_called(&format!(
-            "  To {purpose}: gridseal {arguments}{}",
-            self.options()
-        )));
-    }
-
-    /// The options that this command was given, for the commands that it prints.
-    fn options(&self) -> String {
-        let Connection {
-            credentials,
-            node,
-            cluster,
-        } = &self.connection;
-        let files = [
-            ("key", &credentials.key),
-            ("genesis", &credentials.genesis),
-            ("cluster", cluster),
-        ];
-        let files = files
-            .into_iter()
-            .filter_map(|(name, file)| Some((name, file.as_ref()?.display().to_string())));
-        let options = files.chain(node.iter().map(|node| ("node", node.clone())));
-        options
-            .map(|(name, value)| format!(" --{name} {}", quoted(&value)))
-            .collect()
-    }
+fn show_command(purpose: &str, arguments: &str) {
+    text::say(&format!("  To {purpose}: gridseal {arguments}"));
 }

@@ -72,6 +72,11 @@ impl Causes {
         }
     }
 
+    /// Whether injected faults may have caused the recent elections.
+    pub(super) fn has_recent_faults(&self) -> bool {
+        self.faults.as_ref().is_some_and(|faults| faults.recent_faults)
+    }
+
     pub(super) fn is_foreign(&self, status: &Status) -> bool {
         cluster_of(status).is_some_and(|cluster| self.foreign.contains(&(status.node, cluster)))
     }

@@ -35,9 +35,15 @@ fn unreachable<'a>(
 /// The broken links to voters, unless their cause is known.
 pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
     let problem = |(from, to, why)| {
-        let remedy = match statuses.iter().any(|status| status.node == to) {
-            true => "both run, so check the peer address, firewalls and port forwarding".to_owned(),
-            false => format!("start node {to}, repair its network, or remove it"),
+        let remedy = if statuses.iter().all(|status| status.node != to) {
+            format!("start node {to}, repair its network, or remove it")
+        } else if causes.dial_outs.contains(&to) {
+            format!(
+                "node {to} only dials out, so upgrade node {from} if it runs release 0.9.0 or an older one. Otherwise check that node \
+                 {to} can connect to it"
+            )
+        } else {
+            "both run, so check the peer address, firewalls and port forwarding".to_owned()
         };
         Problem::new(
             from,
@@ -51,6 +57,33 @@ pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
         .filter(|(from, to, _)| !causes.separates(*from, *to))
         .map(problem)
         .collect()
+}
+
+/// Why a node lacks the leader, if one of them only dials out and they have no link. The node itself would blame port forwarding.
+pub(super) fn apart_from_leader(status: &Status, all: &[&Status], causes: &Causes) -> Option<String> {
+    let leaders = all.iter().filter(|other| other.leads());
+    let leader = leaders.max_by_key(|leader| leader.term)?;
+    let misses = |from: &Status, to: &Status| {
+        from.member(to.node)
+            .is_some_and(|member| member.unreachable.is_some())
+    };
+    if leader.node == status.node || !(misses(status, leader) || misses(leader, status)) {
+        return None;
+    }
+
+    let leader = leader.node;
+    if causes.both_dial_out(status.node, leader) {
+        return Some(format!(
+            "it has no link with node {leader}, which leads, because both only dial out. Wait until that node has handed over to one \
+             that accepts connections"
+        ));
+    }
+    let dial_out = [status.node, leader]
+        .into_iter()
+        .find(|node| causes.dial_outs.contains(node))?;
+    Some(format!(
+        "its link with node {leader}, which leads, is broken, and node {dial_out} only dials out"
+    ))
 }
 
 /// Formats the round-trip times to the other members, as in `2: 31 ms, 3: down`.
@@ -71,11 +104,13 @@ pub(super) fn notes(statuses: &[&Status], causes: &Causes) -> Vec<String> {
     let learners = unreachable(statuses, causes, |status| &status.learners).into_iter();
     let learners =
         learners.map(|(from, to, why)| format!("node {from} can't reach node {to}, a learner ({why})"));
-    learners.chain(elections(statuses)).collect()
+    learners
+        .chain(elections(statuses, causes.has_recent_faults()))
+        .collect()
 }
 
 /// Recent elections, and a timing that suits the links.
-fn elections(statuses: &[&Status]) -> Option<String> {
+fn elections(statuses: &[&Status], has_recent_faults: bool) -> Option<String> {
     let count = statuses
         .iter()
         .filter_map(|status| status.recent_elections)
@@ -90,6 +125,9 @@ fn elections(statuses: &[&Status]) -> Option<String> {
         .max()
         .unwrap_or(0);
     let seen = format!("{count} election(s) in the last ten minutes");
+    if has_recent_faults && round_trip < heartbeat {
+        return (count > 0).then(|| format!("{seen}, in which faults were injected"));
+    }
     if count < MANY_ELECTIONS && round_trip < heartbeat {
         return (count > 0).then_some(seen);
     }
@@ -161,8 +199,42 @@ mod tests {
     }
 
     #[test]
+    fn port_forwarding_is_not_blamed_for_a_node_that_only_dials_out() {
+        let leader = status(0, 31);
+        let other = example_status(&json!({"node": 4, "leader": null}));
+        let all = [&leader, &other];
+        let mut causes = Causes::default();
+        assert_eq!(apart_from_leader(&other, &all, &causes), None);
+
+        causes.dial_outs.insert(4);
+        assert!(
+            problems(&all, &causes)[0]
+                .text
+                .contains("upgrade node 1 if it runs release 0.9.0")
+        );
+        assert!(
+            apart_from_leader(&other, &all, &causes)
+                .is_some_and(|why| why.ends_with("node 4 only dials out"))
+        );
+
+        causes.dial_outs.insert(1);
+        assert!(apart_from_leader(&other, &all, &causes).is_some_and(|why| why.contains("handed over")));
+        assert_eq!(apart_from_leader(&leader, &all, &causes), None);
+    }
+
+    #[test]
+    fn injected_faults_explain_elections_but_not_long_round_trips() {
+        let note = |round_trip| elections(&[&status(3, round_trip)], true).expect("a note");
+        assert_eq!(
+            note(1),
+            "3 election(s) in the last ten minutes, in which faults were injected"
+        );
+        assert!(note(290).contains("heartbeat_ms = 800"));
+    }
+
+    #[test]
     fn many_elections_or_long_round_trips_suggest_longer_timeouts() {
-        let note = |count, round_trip| elections(&[&status(count, round_trip)]).expect("a note");
+        let note = |count, round_trip| elections(&[&status(count, round_trip)], false).expect("a note");
         assert_eq!(note(1, 1), "1 election(s) in the last ten minutes");
         assert!(note(3, 1).contains("heartbeat_ms = 200, election_min_ms = 600, election_max_ms = 800"));
         assert!(note(0, 290).contains("heartbeat_ms = 800, election_min_ms = 2400, election_max_ms = 3200"));

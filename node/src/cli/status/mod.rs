@@ -23,7 +23,9 @@ use tokio::time::timeout;
 
 use self::causes::Causes;
 use self::problems::Problem;
+use super::printed_commands::as_called;
 use super::support::poll::Poll;
+use super::support::wait_notice::WaitNotice;
 use super::support::{certificate, client, cluster_file, dial_out, leader};
 use super::{Failure, text};
 use server::base::config::split_scheme;
@@ -37,6 +39,8 @@ const REPROBE: Duration = Duration::from_secs(4);
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
+/// The pause between two checks of --wait.
+const RECHECK: Duration = Duration::from_millis(500);
 
 /// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what its actors recomputed.
 ///
@@ -57,6 +61,12 @@ pub(super) struct Status {
     /// Print JSON: a list with each node's response, its newest block, and its problems with their remedies.
     #[arg(long)]
     json: bool,
+    /// Wait until the cluster is healthy, even if no node runs yet, and then show the status. An alarm ends the wait.
+    #[arg(long)]
+    wait: bool,
+    /// How long --wait waits. It then shows the status, and exits with its code.
+    #[arg(long, value_name = "SECONDS", default_value_t = 120, requires = "wait")]
+    timeout: u32,
     #[command(flatten)]
     credentials: client::Credentials,
 }
@@ -85,16 +95,47 @@ struct Report {
     is_foreign: bool,
 }
 
+/// The result of one check of the cluster.
+struct Findings {
+    /// The ids of the cluster file's nodes.
+    listed: Vec<u64>,
+    reports: Vec<Report>,
+    causes: Causes,
+    problems: Vec<Problem>,
+}
+
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        let poll = Poll::new(RECHECK, Duration::from_secs(self.timeout.into()));
+        let notice = WaitNotice::new();
+        let mut findings = self.check().await?;
+        while self.wait
+            && let Err(failure) = findings.verdict()
+            && !findings.has_alarm()
+            && poll.again().await
+        {
+            notice.on(&text::printable(&failure.to_string()));
+            findings = self.check().await?;
+        }
+
+        if self.json {
+            findings.print_json()?;
+        } else {
+            findings.print();
+        }
+        findings.verdict()
+    }
+
+    async fn check(&self) -> Result<Findings, Failure> {
+        // A starting `up` may announce its cluster file only after the first check.
         let targets = self.targets().await?;
         let client = self.credentials.client(targets.callable.clone(), PATIENCE)?;
         let (reports, causes, leadership) = survey(&client, &targets).await?;
-        let listed = targets.listed;
         let statuses = statuses(&reports);
         let cut_off = causes.cut_off(&statuses);
         let stuck = stuck(&client, &reports, &cut_off).await;
-        let mut problems = problems::find(&statuses, &listed, &stuck, &cut_off);
+
+        let mut problems = problems::find(&statuses, &targets.listed, &stuck, &cut_off);
         problems.extend(links::problems(&statuses, &causes));
         // A stuck follower has its leader, and waiting won't help it.
         let follows = |node: &u64| {
@@ -105,62 +146,13 @@ impl Status {
         let is_explained = |problem: &Problem| stuck.contains(&problem.node) && follows(&problem.node);
         problems.extend(leadership.into_iter().filter(|problem| !is_explained(problem)));
         problems.extend(causes.problems());
-        if self.json {
-            let with_problems = |(place, report): (usize, &Report)| {
-                let node = report.status.as_ref().ok().map(|status| status.node);
-                let node = node.or(listed.get(place).copied());
-                let own = problems.iter().filter(|problem| Some(problem.node) == node);
-                report.to_json(
-                    own.map(|problem| problem.text.clone())
-                        .chain(report.unreadable())
-                        .collect(),
-                    &causes,
-                )
-            };
-            let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
-            client::print(&Value::Array(list), false)?;
-        } else {
-            let mut rows: Vec<_> = reports.iter().map(|report| report.row(&causes)).collect();
-            for (row, node) in rows.iter_mut().zip(&listed).filter(|(row, _)| row[0] == "?") {
-                row[0] = node.to_string();
-            }
-            rows.extend(unasked_voters(&statuses, &listed));
-            outln!("{}", layout::render(&rows));
-            if let Some(time) = problems::time(&statuses) {
-                outln!("{time}");
-            }
-            for (node, why) in reports
-                .iter()
-                .filter_map(|report| report.unready(&statuses, &cut_off))
-            {
-                outln!("Node {node} isn't ready: {}.", text::printable(&why));
-            }
-            for text in reports
-                .iter()
-                .filter_map(|report| report.unreadable().or_else(|| report.https_failure()))
-            {
-                outln!("{text}");
-            }
-            for problem in &problems {
-                outln!("{}", problem.text);
-            }
-            let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
-            let detours = reports.iter().filter_map(Report::detour);
-            for note in awaited
-                .into_iter()
-                .chain(notes(&statuses, &causes))
-                .chain(detours)
-            {
-                outln!("Note: {}.", text::printable(&note));
-            }
-            if let Some(newer) = problems::newer_rules(&statuses) {
-                outln!("{}", newer.trim_start());
-            }
-        }
-        match (verdict(&reports, &problems), causes.problems().into_iter().next()) {
-            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure),
-            (verdict, _) => verdict,
-        }
+
+        Ok(Findings {
+            listed: targets.listed,
+            reports,
+            causes,
+            problems,
+        })
     }
 
     async fn targets(&self) -> Result<Targets, Failure> {
@@ -182,6 +174,79 @@ impl Status {
             targets.addresses = cluster.nodes.into_iter().map(|node| node.api).collect();
         }
         Ok(targets)
+    }
+}
+
+impl Findings {
+    fn verdict(&self) -> Result<(), Failure> {
+        let cause = self.causes.problems().into_iter().next();
+        match (verdict(&self.reports, &self.problems), cause) {
+            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure),
+            (verdict, _) => verdict,
+        }
+    }
+
+    fn has_alarm(&self) -> bool {
+        statuses(&self.reports)
+            .iter()
+            .any(|status| !status.alarms.is_empty())
+    }
+
+    fn print_json(&self) -> Result<(), Failure> {
+        let with_problems = |(place, report): (usize, &Report)| {
+            let node = report.status.as_ref().ok().map(|status| status.node);
+            let node = node.or(self.listed.get(place).copied());
+            let own = self.problems.iter().filter(|problem| Some(problem.node) == node);
+            let texts = own.map(|problem| as_called(&problem.text));
+            report.to_json(texts.chain(report.unreadable()).collect(), &self.causes)
+        };
+        let list = self.reports.iter().enumerate().map(with_problems).collect();
+        client::print(&Value::Array(list), false)
+    }
+
+    fn print(&self) {
+        let Findings {
+            listed,
+            reports,
+            causes,
+            problems,
+        } = self;
+        let statuses = statuses(reports);
+
+        let mut rows: Vec<_> = reports.iter().map(|report| report.row(causes)).collect();
+        for (row, node) in rows.iter_mut().zip(listed).filter(|(row, _)| row[0] == "?") {
+            row[0] = node.to_string();
+        }
+        rows.extend(unasked_voters(&statuses, listed));
+        outln!("{}", layout::render(&rows));
+        if let Some(time) = problems::time(&statuses) {
+            outln!("{time}");
+        }
+
+        for (node, why) in reports
+            .iter()
+            .filter_map(|report| report.unready(&statuses, causes))
+        {
+            text::say(&format!("Node {node} isn't ready: {why}."));
+        }
+        for text in reports
+            .iter()
+            .filter_map(|report| report.unreadable().or_else(|| report.https_failure()))
+        {
+            outln!("{text}");
+        }
+        for problem in problems {
+            text::say(&problem.text);
+        }
+
+        let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
+        let detours = reports.iter().filter_map(Report::detour);
+        for note in awaited.into_iter().chain(notes(&statuses, causes)).chain(detours) {
+            text::say(&format!("Note: {note}."));
+        }
+        if let Some(newer) = problems::newer_rules(&statuses) {
+            text::say(newer.trim_start());
+        }
     }
 }
 
@@ -263,7 +328,9 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
                 .as_ref()
                 .is_ok_and(|status| causes.is_foreign(status));
         }
-        if let Some(report) = reports.iter().find(|report| report.own_status().is_some()) {
+        // A node that has seen the elections has also seen the faults of that time.
+        let responding = reports.iter().filter(|report| report.own_status().is_some());
+        if let Some(report) = responding.max_by_key(|report| report.own_status()?.recent_elections) {
             causes.ask_for_faults(&report.address).await;
         }
         let answered = statuses(&reports);
@@ -495,18 +562,20 @@ impl Report {
     }
 
     /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains that, only its alarms remain.
-    fn unready(&self, all: &[&NodeStatus], cut_off: &[u64]) -> Option<(u64, String)> {
+    fn unready(&self, all: &[&NodeStatus], causes: &Causes) -> Option<(u64, String)> {
         let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
         let is_explained = self.is_foreign
             || unknown_keys::explain(status, all)
-            || (cut_off.contains(&status.node) && !status.disk_hung);
-        let reasons = match &status.missing {
-            Some(missing) if !is_explained => missing.clone(),
-            _ => status
-                .alarms
-                .iter()
-                .map(|alarm| format!("alarm: {alarm}"))
-                .collect(),
+            || (causes.cut_off(all).contains(&status.node) && !status.disk_hung);
+        let alarms = status.alarms.iter().map(|alarm| format!("alarm: {alarm}"));
+        let reasons: Vec<String> = match &status.missing {
+            Some(missing) if !is_explained => match links::apart_from_leader(status, all, causes) {
+                Some(why) if !missing.is_empty() && !status.disk_hung => {
+                    [why].into_iter().chain(alarms).collect()
+                }
+                _ => missing.clone(),
+            },
+            _ => alarms.collect(),
         };
         (!reasons.is_empty()).then(|| (status.node, reasons.join("; ")))
     }

@@ -214,7 +214,7 @@ fn overdue(statuses: &[&Status]) -> Option<Problem> {
         status.overdue_epoch?
     );
     let remedy = "unless another problem explains that, read the leader's log, or choose another leader with `gridseal member lead`; \
-                  `gridseal seal` seals a period by hand";
+                  a key with the role `operator` on `*` can seal a period by hand";
     Some(Problem::new(status.node, Failure::Refused, &what, remedy))
 }
 

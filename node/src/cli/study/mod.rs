@@ -10,8 +10,8 @@ use study::indicators::sum;
 use study::{Assessment, Study};
 use tokio::time::Instant;
 
+use super::printed_commands::{as_called, quoted};
 use super::progress::Progress;
-use super::support::program_name::{as_called, quoted};
 use super::{Failure, table, text};
 use server::outln;
 

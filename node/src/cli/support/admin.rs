@@ -117,7 +117,7 @@ pub(in crate::cli) fn pending_notice(response: &ApiResponse) -> Result<Option<St
         return Ok(None);
     }
     let Pending { pending, missing, .. } = response.decode()?;
-    Ok(Some(super::program_name::as_called(&format!(
+    Ok(Some(crate::cli::printed_commands::as_called(&format!(
         "Signed, but not in force yet: {} more admin(s) must run the same command, or: gridseal approve {pending} --key data/admin.key",
         missing.admins
     ))))

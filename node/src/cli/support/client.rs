@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use protocol::id_text::shell_word;
 use serde::Serialize;
 use tokio::time::timeout;
 
 use super::local_nodes::is_loopback;
+use super::wait_notice::with_notices;
 use super::{cluster_file, dial_out};
 use crate::cli::Failure;
 use server::base::config::split_scheme;
@@ -35,36 +35,18 @@ pub(in crate::cli) struct Connection {
 }
 
 impl Connection {
-    /// Its options for a printed command, each after a space. A token is secret, and is left out.
-    pub(in crate::cli) fn as_options(&self) -> String {
-        let mut options = String::new();
-        for node in &self.node {
-            options += &format!(" --node {}", shell_word(node));
-        }
-
-        for (name, file) in [
-            ("cluster", &self.cluster),
-            ("key", &self.credentials.key),
-            ("genesis", &self.credentials.genesis),
-        ] {
-            if let Some(file) = file {
-                options += &format!(" --{name} {}", shell_word(&file.to_string_lossy()));
-            }
-        }
-        options
-    }
-
     /// A client of the nodes, whether or not they can be reached.
     pub(in crate::cli) fn client(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         self.credentials.client(nodes, patience)
     }
 
-    /// A client of the nodes, unless all of them refuse connections. `patience` bounds the attempts of each call.
+    /// A client of the nodes, unless all of them refuse connections. `patience` bounds the attempts of each call, and a slow
+    /// call says what it waits for.
     pub(in crate::cli) async fn connect(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         check_listening(&nodes).await?;
-        self.credentials.client(nodes, patience)
+        self.credentials.client(nodes, patience).map(with_notices)
     }
 }
 

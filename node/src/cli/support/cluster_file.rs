@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::program_name::{as_called, quoted};
 use super::running_up::{Announcement, RunningUp};
+use crate::cli::printed_commands::{as_called, quoted};
 use crate::cli::{ClusterPaths, Failure};
 use server::base::config::{Cluster, Tls};
 use server::client::trust_ca_file;

@@ -3,7 +3,7 @@
 use protocol::id_text::quoted_id;
 use protocol::response::books::seal::Held;
 
-use super::program_name::quoted;
+use crate::cli::printed_commands::quoted;
 
 /// The maximum number of assets that a message names.
 const NAMED: usize = 5;

@@ -18,7 +18,7 @@ pub(super) mod ownership;
 pub(super) mod period;
 pub(super) mod poll;
 pub(super) mod ppas;
-pub(super) mod program_name;
 pub(super) mod running_up;
+pub(super) mod seal_right;
 pub(super) mod sealing;
 pub(super) mod wait_notice;

@@ -12,8 +12,8 @@ use std::time::SystemTime;
 
 use rustix::fs::{Mode, OFlags, open, openat};
 
-use super::program_name::quoted;
 use crate::cli::Failure;
+use crate::cli::printed_commands::quoted;
 use server::errln;
 
 /// The depth of the deepest files, as in `node-1/disk/before-…/log/FILE`.

@@ -25,11 +25,11 @@ use super::demo::live::{self, Live};
 use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
 use super::node::log_filter;
+use super::printed_commands::{self, as_called, quoted};
 use super::support::poll::Poll;
-use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
 use super::support::{cluster_file, local_nodes};
-use super::{ClusterPaths, Failure, demo, rules};
+use super::{ClusterPaths, Failure, demo, help, rules};
 use server::base::config::{Cluster, api_url};
 use server::base::output;
 use server::keys::identity;
@@ -146,6 +146,10 @@ impl Up {
         }
         let mut stop = Stop::new()?;
         let _announcement = cluster_file::announce(file.as_deref(), data).await;
+        if cluster_file::running_up().is_none_or(|up| up.data != *data) {
+            // Another cluster is the default in this directory.
+            printed_commands::remember_cluster(file.as_deref(), data);
+        }
         let mut recipes = recipes(&cluster, file.as_deref(), data)?;
         // A node that was ever started has left a log; a recovered one has only its disk.
         let is_new = recipes.iter().all(|recipe| !recipe.log.exists()) && local_nodes::disks(data).is_empty();
@@ -196,7 +200,7 @@ impl Up {
         if adopts {
             let kept = rules::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if !kept.is_empty() {
-                errln!("{kept}");
+                errln!("{}", as_called(&kept));
             }
         } else {
             self.rules.compare(&Client::new(ready.clone(), PATIENCE)).await?;
@@ -225,7 +229,10 @@ impl Up {
         let shown = match self.demonstrate(ready, kept_epochs).await {
             // Keep the cluster running: the demonstration may have failed only because users have added their own data.
             Err(failure) if !self.once => {
-                errln!("The demonstration ended early: {failure}");
+                errln!(
+                    "The demonstration ended early: {}",
+                    as_called(&failure.to_string())
+                );
                 false
             }
             outcome => outcome?,
@@ -253,7 +260,7 @@ impl Up {
              Try, in another terminal, from this directory:\n{1}\
              Ctrl-C stops the nodes.{2}",
             urls.first().map_or("", String::as_str),
-            self.hints(shown, &ids),
+            self.hints(cluster, shown),
             if self.quiet {
                 ""
             } else {
@@ -265,7 +272,7 @@ impl Up {
             if let Some(next) = next
                 && let Err(failure) = live.run(next, self.live).await
             {
-                errln!("{failure}");
+                errln!("{}", as_called(&failure.to_string()));
             }
             if let Some(street) = street
                 && let Err(failure) = street.run(self.live_epochs, &self.agent).await
@@ -306,33 +313,26 @@ impl Up {
     }
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
-    fn hints(&self, shown: bool, nodes: &[u64]) -> String {
-        let path = |path: &Path| quoted(&path.display().to_string());
-        // The suggested commands need --cluster only if another cluster is the default in this directory.
-        let is_default = cluster_file::running_up().is_some_and(|up| up.data == self.place.data);
-        let of = match cluster_file::path_of(&self.place).filter(|_| !is_default) {
-            Some(file) => format!(" --cluster {}", path(&file)),
-            None => String::new(),
-        };
-        let mut hints = vec![format!("gridseal status{of}")];
+    fn hints(&self, cluster: &Cluster, shown: bool) -> String {
+        let mut hints = vec!["gridseal status".to_owned()];
         if shown {
-            hints.push(format!(
-                "gridseal call balancing.journal assetId=seller1 epoch=1337{of}"
-            ));
-            let data = &self.place.data;
-            let (proof, genesis) = (data.join("proof.json"), identity::genesis_path(data));
-            hints.push(format!(
-                "gridseal verify {} --genesis {}",
-                path(&proof),
-                path(&genesis)
-            ));
-        } else if self.market
-            && let [_, .., last] = nodes
-        {
-            hints.extend(["cut", "mend"].map(|fault| format!("gridseal break {fault} {last}{of}")));
-        } else {
-            hints.push(format!("gridseal call asset.find{of}"));
+            let path = |path: &Path| quoted(&path.display().to_string());
+            let proof = path(&self.place.data.join("proof.json"));
+            let genesis = path(&identity::genesis_path(&self.place.data));
+            hints.push(format!("gridseal verify {proof} --genesis {genesis}"));
         }
+
+        // Only a development cluster takes unsigned calls and faults.
+        if cluster.development && !self.market {
+            hints.extend(help::TRADE.map(str::to_owned));
+        }
+        if cluster.development
+            && let [_, _, .., last] = &cluster.nodes[..]
+        {
+            hints.push(format!("gridseal break partition {}", last.id));
+            hints.push("gridseal break heal".to_owned());
+        }
+
         let lines = hints.iter().map(|hint| format!("  {}\n", as_called(hint)));
         lines.collect()
     }

@@ -11,8 +11,10 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Mutex, mpsc, watch};
+use tokio::time::Instant;
 
 use super::{ActiveFaults, Delays, FaultCommand, FaultKind, FaultState, LiveCommand, LiveStatus};
+use crate::runtime::link_stats::RECENT;
 
 /// A message from a node to the parent process, which answers each.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -44,7 +46,12 @@ const GONE: &str = "`gridseal up` has ended";
 
 /// The channel to this node's parent process.
 #[derive(Clone, Debug)]
-pub struct ParentChannel(Arc<Mutex<Line>>, ActiveFaults);
+pub struct ParentChannel {
+    line: Arc<Mutex<Line>>,
+    faults: ActiveFaults,
+    /// When a fault last began or ended, on any node.
+    last_change: watch::Receiver<Option<Instant>>,
+}
 
 #[derive(Debug)]
 struct Line {
@@ -72,16 +79,29 @@ impl ParentChannel {
             broken,
             delays: Arc::default(),
         };
-        let parent = ParentChannel(Arc::new(Mutex::new(Line { out, answers })), faults.clone());
-        Ok((parent, faults.clone(), listen(read, suffer, faults, answer)))
+        let (changed, last_change) = watch::channel(None);
+        let parent = ParentChannel {
+            line: Arc::new(Mutex::new(Line { out, answers })),
+            faults: faults.clone(),
+            last_change,
+        };
+        Ok((
+            parent,
+            faults.clone(),
+            listen(read, suffer, faults, answer, changed),
+        ))
     }
 
     pub(crate) fn loses_responses(&self) -> bool {
-        self.1.broken.borrow().has(self.1.node, FaultKind::Lose)
+        self.faults.broken.borrow().has(self.faults.node, FaultKind::Lose)
     }
 
     pub(crate) fn delays(&self) -> Delays {
-        self.1.delays.lock().clone()
+        self.faults.delays.lock().clone()
+    }
+
+    pub(crate) fn has_recent_faults(&self) -> bool {
+        self.last_change.borrow().is_some_and(|at| at.elapsed() < RECENT)
     }
 
     /// Sends a request to the parent and returns the faults that are active afterwards.
@@ -101,7 +121,7 @@ impl ParentChannel {
     }
 
     async fn exchange(&self, request: ParentRequest) -> Option<ParentMessage> {
-        let line = Arc::clone(&self.0);
+        let line = Arc::clone(&self.line);
         // A separate task finishes the exchange even if the caller is cancelled. Otherwise the next request would get this response.
         let asked = tokio::spawn(async move {
             let mut line = line.lock().await;
@@ -126,12 +146,23 @@ async fn listen(
     suffer: watch::Sender<FaultState>,
     faults: ActiveFaults,
     answer: mpsc::Sender<ParentMessage>,
+    changed: watch::Sender<Option<Instant>>,
 ) {
     let mut lines = BufReader::new(read).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
-            Ok(ParentMessage::Suffer(broken)) => drop(suffer.send_replace(broken)),
-            Ok(ParentMessage::Delays(delays)) => *faults.delays.lock() = delays,
+            Ok(ParentMessage::Suffer(broken)) => {
+                if *suffer.borrow() != broken {
+                    changed.send_replace(Some(Instant::now()));
+                }
+                suffer.send_replace(broken);
+            }
+            Ok(ParentMessage::Delays(delays)) => {
+                if *faults.delays.lock() != delays {
+                    changed.send_replace(Some(Instant::now()));
+                }
+                *faults.delays.lock() = delays;
+            }
             Ok(given) => drop(answer.send(given).await),
             Err(error) => tracing::warn!(%error, "undecodable message from the parent process"),
         }

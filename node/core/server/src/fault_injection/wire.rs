@@ -33,6 +33,9 @@ pub struct FaultReport {
     /// The delayed links. Older nodes can't delay any.
     #[serde(default)]
     pub delays: Delays,
+    /// Whether any fault began or ended in the time for which the responding node counts recent elections.
+    #[serde(default)]
+    pub recent_faults: bool,
     /// The responding node.
     pub here: NodeId,
 }

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// A round trip is the median of this many probes, which hides one that had to connect first.
 const SAMPLES: usize = 5;
 /// How long an election counts as recent.
-const RECENT: Duration = Duration::from_secs(600);
+pub(crate) const RECENT: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
 pub(crate) struct LinkStats {

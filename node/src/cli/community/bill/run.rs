@@ -114,7 +114,7 @@ impl<'a> Requests<'a> {
                 .await
             {
                 return Err(Failure::Unavailable(format!(
-                    "nothing was billed: {why}; see `gridseal status` and `gridseal seal`, and try again"
+                    "nothing was billed: {why}; see `gridseal status`, and try again once the month is sealed"
                 )));
             }
             notice.on(&text::printable(&why));

@@ -17,12 +17,11 @@ use protocol::response::books::write::SetMany;
 
 use self::plan::{Plan, Value};
 use super::lookup::{Lookup, new_meters};
-use super::seal_right;
 use super::window::Window;
 use crate::cli::ppa::wording;
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::epoch_clock::EpochClock;
-use crate::cli::support::program_name::quoted;
-use crate::cli::support::{client, period, sealing};
+use crate::cli::support::{client, period, seal_right, sealing};
 use crate::cli::{Failure, text};
 use server::base::quantity;
 use server::client::{ApiRequest, Client};
@@ -64,12 +63,39 @@ pub(in crate::cli) struct Book {
     connection: client::Connection,
 }
 
+/// How far the command has got, which decides what silence from the nodes means.
+#[derive(Clone, Copy)]
+enum Stage {
+    Reading,
+    Sent,
+    Booked,
+}
+
+impl Stage {
+    fn explain(self, failure: Failure) -> Failure {
+        let Failure::Unavailable(why) = failure else {
+            return failure;
+        };
+
+        let outcome = match self {
+            Stage::Reading => "nothing was booked",
+            Stage::Sent => "it is unknown whether the value was booked, and repeating the command is safe",
+            Stage::Booked => {
+                "the value is booked, but it is unknown whether the epoch was sealed, and repeating the command is safe"
+            }
+        };
+        Failure::Unavailable(format!("{outcome}: {why}"))
+    }
+}
+
 impl Book {
     pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
-        self.book().await.map_err(text::printable_failure)
+        let mut stage = Stage::Reading;
+        let outcome = self.book(&mut stage).await;
+        outcome.map_err(|failure| text::printable_failure(stage.explain(failure)))
     }
 
-    async fn book(&self) -> Result<(), Failure> {
+    async fn book(&self, stage: &mut Stage) -> Result<(), Failure> {
         let client = self.connection.connect(PATIENCE).await?;
         let read_until = self.last_reading_time(&client).await?;
         let clock = EpochClock::fetch(&client).await?;
@@ -113,7 +139,11 @@ impl Book {
                  energy, with --label rest"
             )));
         }
-        let result = self.send(&client, epoch, &plan).await?;
+
+        let request = self.request(&client, epoch, &plan).await?;
+        *stage = Stage::Sent;
+        let result = send(&client, &request).await?;
+        *stage = Stage::Booked;
 
         let mut sentences = vec![format!(
             "Booked {} by {} at {start}.",
@@ -168,7 +198,7 @@ impl Book {
         }
     }
 
-    async fn send(&self, client: &Client, epoch: u64, plan: &Plan<'_>) -> Result<SetMany, Failure> {
+    async fn request(&self, client: &Client, epoch: u64, plan: &Plan<'_>) -> Result<ApiRequest, Failure> {
         let mut total = SetSettlement::new(&self.meter, epoch, plan.value.drawn(), plan.label);
         total.co2eq = plan.co2();
 
@@ -187,15 +217,18 @@ impl Book {
             .marks()
             .into_iter()
             .map(|mark| SetSettlement::new(&self.meter, epoch, 0, &mark));
-        let request = ApiRequest::of(&SetSettlements(once(total).chain(marks).collect()))
-            .with_key(client::random_key()?);
-        let response = client.call(0, &request).await?;
-        if response.code() == "covered_by_readings" {
-            return Err(Failure::Refused(
-                "nothing was booked, because the meter's register readings cover this epoch. To replace their value, add --label \
-                 virtual_1, or virtual_2 from 22:00 to 06:00 UTC".to_owned(),
-            ));
-        }
-        Ok(response.parse_done(&request.action)?)
+        let values = SetSettlements(once(total).chain(marks).collect());
+        Ok(ApiRequest::of(&values).with_key(client::random_key()?))
     }
+}
+
+async fn send(client: &Client, request: &ApiRequest) -> Result<SetMany, Failure> {
+    let response = client.call(0, request).await?;
+    if response.code() == "covered_by_readings" {
+        return Err(Failure::Refused(
+            "nothing was booked, because the meter's register readings cover this epoch. To replace their value, add --label \
+             virtual_1, or virtual_2 from 22:00 to 06:00 UTC".to_owned(),
+        ));
+    }
+    Ok(response.parse_done(&request.action)?)
 }

@@ -19,10 +19,10 @@ use self::directions::Directions;
 use super::super::table::thousands;
 use super::super::{Failure, call, text};
 use super::review::Review;
-use super::seal_right::{self, Sealer};
 use super::survey::{self, Settings, Survey};
 use super::window::tidy;
 use super::{booking, lookup};
+use crate::cli::support::seal_right::{self, Sealer};
 use server::client::{ApiRequest, Client};
 use server::outln;
 

@@ -17,9 +17,9 @@ use ledger::state::rules_version::NEWEST;
 use protocol::request::cluster;
 use study::{Certification, Study};
 
+use super::super::printed_commands::{as_called, quoted};
 use super::super::progress::Progress;
 use super::super::support::client;
-use super::super::support::program_name::{as_called, quoted};
 use super::super::table::thousands;
 use super::super::verify::results::CERTIFICATES;
 use super::super::{Failure, rules, text, totals};

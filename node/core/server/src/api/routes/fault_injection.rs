@@ -71,6 +71,7 @@ async fn forward(
         nodes: faults.nodes,
         links: faults.links,
         delays: parent.delays(),
+        recent_faults: parent.has_recent_faults(),
         here: state.backend.status().node,
     };
     Ok(response::json(StatusCode::OK, json!(body), state.now()))

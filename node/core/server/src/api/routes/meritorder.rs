@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::model::contract::{Delivery, Direction, Record};
 use ledger::query::listing::Listing;
 use ledger::{Action, AssetId, Epoch, Outcome};
-use protocol::id_text::{quoted_id, shell_word};
+use protocol::id_text::{command_line, quoted_id};
 use protocol::review::SentContracts;
 use protocol::{actions, request};
 
@@ -175,9 +175,9 @@ impl Submitted {
 fn omitted_note(id: &str, priority: i64) -> String {
     format!(
         "{} isn't in `mol`, so it keeps priority {priority} and stays in the order. To move it, list it; to take it out, run \
-         `gridseal ppa end {}`",
+         `{}`",
         quoted_id(id),
-        shell_word(id)
+        command_line("ppa end", &[id], "")
     )
 }
 

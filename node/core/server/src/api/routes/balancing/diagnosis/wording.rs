@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use billing::money::decimal;
-use ledger::ContractId;
-use protocol::id_text::{quoted_id, shell_word};
+use ledger::{ContractId, Role};
+use protocol::id_text::{command_line, quoted_id};
 use protocol::response::books::diagnosis::Cause;
 
 use super::case::Case;
@@ -145,9 +145,9 @@ pub(super) fn used_up_cap(deal: &Deal<'_>, order: CapOrder) -> Cause {
         CapOrder::Wrong => Cause::warning(
             "cap_out_of_order",
             format!(
-                "{fact}, but later epochs got energy that was due to earlier ones. Run `gridseal ppa end {} --from start`, add the \
+                "{fact}, but later epochs got energy that was due to earlier ones. Run `{}`, add the \
                  PPA and its price changes again under a new id, seal its whole term, and bill again",
-                shell_word(deal.terms.id.as_str())
+                command_line("ppa end", &[deal.terms.id.as_str()], "--from start")
             ),
         ),
     }
@@ -189,7 +189,7 @@ pub(super) fn warnings(
         let message = format!(
             "the firm PPA {id} is not billed {}, which have no meter values and were never sealed. {}",
             during(&found.unsealed, time),
-            seal(span.start, span.end - 1)
+            seal(case, span.start, span.end - 1)
         );
         causes.push(Cause::warning("firm_unsealed", message));
     }
@@ -210,6 +210,7 @@ pub(super) fn warnings(
             "Run `gridseal call balancing.sealEpoch epoch={epoch}`, which can also move the shares of pools, and bill again"
         ),
         _ => seal(
+            case,
             span.start.max(case.period.start),
             span.end.min(case.period.end) - 1,
         ),
@@ -279,6 +280,11 @@ fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
     )
 }
 
-fn seal(first: u64, last: u64) -> String {
+fn seal(case: &Case<'_>, first: u64, last: u64) -> String {
+    if !case.reader.has_everywhere(case.ledger, &[Role::Operator]) {
+        return format!(
+            "Ask a party with the role `operator` on `*` to seal the epochs from {first} to {last}, and bill again"
+        );
+    }
     format!("Run `gridseal seal --from {first} --to {last}`, and bill again")
 }

@@ -1,0 +1,106 @@
+//! Decides whether the client's key may seal whole epochs, before a command tries or advises that.
+
+use proofs::bill::MOST_EPOCHS;
+use protocol::request::{access, cluster};
+use protocol::response::node::access::{ListedGrant, Rights};
+
+use crate::cli::{Failure, text};
+use server::client::{ApiRequest, Client};
+use server::keys::identity::key_x;
+
+/// Whom a key that may not seal has to ask.
+pub(in crate::cli) const SEALING_PARTY: &str = "a party with the role `operator` on `*`";
+
+/// Who can seal whole epochs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::cli) enum Sealer {
+    Client,
+    /// The nodes seal each epoch automatically, `grace` epochs after its end.
+    Nodes {
+        grace: u64,
+    },
+    Nobody,
+}
+
+pub(in crate::cli) async fn sealer(client: &Client) -> Result<Sealer, Failure> {
+    let Some(key) = client.signer().map(|key| key_x(&key)) else {
+        return Ok(Sealer::Client);
+    };
+    let ask = ApiRequest::of(&access::List::new().key(&key).limit(10_000));
+    let answer = client.call(0, &ask).await?;
+    // An older node has no roles.
+    if answer.code() == "unknown_action" {
+        return Ok(Sealer::Client);
+    }
+    let rights: Rights = answer.parse(&ask.action)?;
+    let is_unrestricted = !rights.joint && (rights.admins.contains(&key) || rights.gateways.contains(&key));
+    let operates_all =
+        |grant: &ListedGrant| grant.key == key && grant.role == "operator" && grant.scope == "*";
+    if is_unrestricted || rights.grants.iter().any(operates_all) {
+        return Ok(Sealer::Client);
+    }
+    Ok(match rights.policy {
+        Some(policy) if policy.auto => Sealer::Nodes {
+            grace: policy.grace_epochs,
+        },
+        _ => Sealer::Nobody,
+    })
+}
+
+/// Whether `gridseal seal` is good advice for this client. If the nodes don't tell, it is, since its refusal names the missing role.
+pub(in crate::cli) async fn may_seal(client: &Client) -> bool {
+    if client.signer().is_none() {
+        let genesis = client.fetch(0, &cluster::Genesis::new()).await;
+        return genesis.map_or(true, |genesis| genesis.development);
+    }
+    !matches!(sealer(client).await, Ok(Sealer::Nodes { .. } | Sealer::Nobody))
+}
+
+/// A clause that follows a condition, and says how to get these epochs sealed.
+pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64) -> String {
+    if !may_seal {
+        return format!("ask {SEALING_PARTY} to seal the epochs from {first} to {last}");
+    }
+
+    // One command takes only a limited period, and an import may span years.
+    let commands = (first..=last).step_by(MOST_EPOCHS as usize).map(|from| {
+        let to = last.min(from + MOST_EPOCHS - 1);
+        format!("`gridseal seal --from {from} --to {to}`")
+    });
+    format!("run {}", Vec::from_iter(commands).join(" and "))
+}
+
+/// Whether `--seal` should seal. If the key may not and the nodes seal by themselves, it says so and returns false.
+pub(in crate::cli) async fn check(client: &Client) -> Result<bool, Failure> {
+    match sealer(client).await? {
+        Sealer::Client => Ok(true),
+        Sealer::Nodes { grace } => {
+            text::note(&format!(
+                "--seal is ignored: this key may not seal whole epochs, and the nodes seal each one {grace} epochs after its end"
+            ));
+            Ok(false)
+        }
+        Sealer::Nobody => Err(Failure::Refused(
+        "--seal needs the role `operator` on `*`, which the admins can grant with `access.grant`; nothing was booked. Leave out \
+             --seal, and let each operator seal its assets or the admins turn on automatic sealing with `access.setSealPolicy`"
+            .to_owned(),
+    ))
+}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_period_is_split_into_those_that_seal_takes() {
+        assert_eq!(
+            how_to_seal(true, 1, 36_000),
+            "run `gridseal seal --from 1 --to 36000`"
+        );
+        assert_eq!(
+            how_to_seal(true, 1, 36_001),
+            "run `gridseal seal --from 1 --to 36000` and `gridseal seal --from 36001 --to 36001`"
+        );
+    }
+}
