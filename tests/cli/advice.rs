@@ -172,7 +172,7 @@ fn gate_book_without_a_majority_says_what_it_waits_for_and_that_nothing_was_book
     let line = format!("gridseal book ann --drawn 1kWh {NOON}; test $? = 3");
     let said = paste(&cluster.path(""), &line);
     assert!(
-        said.contains("Still waiting: ") && said.contains("nothing was booked"),
+        said.contains("needs a majority") && said.contains("nothing was booked"),
         "{said}"
     );
 }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use protocol::request::cluster;
+use protocol::response::node::status::Status;
+use tokio::time::{Instant, sleep};
 
 use crate::cli::text;
 use server::client::Client;
@@ -11,6 +13,8 @@ use server::errln;
 
 /// The delay before the first notice.
 const FIRST: Duration = Duration::from_secs(5);
+/// How often a slow command checks whether the cluster has a leader.
+const LEADER_CHECK: Duration = Duration::from_secs(3);
 /// The longest interval between notices.
 const LONGEST: Duration = Duration::from_secs(60);
 
@@ -45,6 +49,33 @@ impl WaitNotice {
 pub(in crate::cli) fn with_notices(client: Client) -> Client {
     let notice = WaitNotice::new();
     client.with_progress(move |what| notice.on(&text::printable(what)))
+}
+
+/// Awaits `work`, and says once if it lacks a leader. A node holds a request while it waits for one, so the client sees only silence.
+pub(in crate::cli) async fn noting_missing_leader<T>(client: &Client, work: impl Future<Output = T>) -> T {
+    let watch = async {
+        sleep(LEADER_CHECK).await;
+        while !lacks_leader(client).await {
+            sleep(LEADER_CHECK).await;
+        }
+        errln!(
+            "Still waiting: the nodes that respond have no leader. Electing one needs a majority that runs and is connected."
+        );
+        std::future::pending().await
+    };
+
+    tokio::select! {
+        biased;
+        outcome = work => outcome,
+        outcome = watch => outcome,
+    }
+}
+
+async fn lacks_leader(client: &Client) -> bool {
+    let responses = client.fetch_local_all(&cluster::Status::new()).await;
+    let statuses = Vec::from_iter(responses.unwrap_or_default().into_iter().flatten());
+    let has_none = |status: &Status| status.leader.is_none() || status.majority == Some(false);
+    !statuses.is_empty() && statuses.iter().all(has_none)
 }
 
 impl Backoff {

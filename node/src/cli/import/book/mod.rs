@@ -21,6 +21,7 @@ use super::window::Window;
 use crate::cli::ppa::wording;
 use crate::cli::printed_commands::quoted;
 use crate::cli::support::epoch_clock::EpochClock;
+use crate::cli::support::wait_notice::noting_missing_leader;
 use crate::cli::support::{client, period, seal_right, sealing};
 use crate::cli::{Failure, text};
 use server::base::quantity;
@@ -91,14 +92,16 @@ impl Stage {
 impl Book {
     pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
         let mut stage = Stage::Reading;
-        let outcome = self.book(&mut stage).await;
+        let outcome = match self.connection.connect(PATIENCE).await {
+            Ok(client) => noting_missing_leader(&client, self.book(&client, &mut stage)).await,
+            Err(failure) => Err(failure),
+        };
         outcome.map_err(|failure| text::printable_failure(stage.explain(failure)))
     }
 
-    async fn book(&self, stage: &mut Stage) -> Result<(), Failure> {
-        let client = self.connection.connect(PATIENCE).await?;
-        let read_until = self.last_reading_time(&client).await?;
-        let clock = EpochClock::fetch(&client).await?;
+    async fn book(&self, client: &Client, stage: &mut Stage) -> Result<(), Failure> {
+        let read_until = self.last_reading_time(client).await?;
+        let clock = EpochClock::fetch(client).await?;
         let period = period::single_epoch(&self.at, &self.zone, clock)?;
         let epoch = period.first.get();
         let start = period
@@ -112,12 +115,12 @@ impl Book {
                 "nothing was booked, because the epoch from {start} hasn't ended and can't be sealed. Check --at and --zone, or leave out --seal"
             )));
         }
-        let seals = self.seal && seal_right::check(&client).await?;
-        period::warn_of_single_epoch(&client, &period, clock.epoch_ms).await;
+        let seals = self.seal && seal_right::check(client).await?;
+        period::warn_of_single_epoch(client, &period, clock.epoch_ms).await;
 
-        let is_new = !new_meters(&client, once(&*self.meter)).await?.is_empty();
+        let is_new = !new_meters(client, once(&*self.meter)).await?.is_empty();
         let window = Window::of_zeros(&self.meter, once(epoch));
-        let lookup = Lookup::new(&client, &window).await?;
+        let lookup = Lookup::new(client, &window).await?;
         let stored = lookup
             .totals(&window.entries)
             .await?
@@ -140,9 +143,9 @@ impl Book {
             )));
         }
 
-        let request = self.request(&client, epoch, &plan).await?;
+        let request = self.request(client, epoch, &plan).await?;
         *stage = Stage::Sent;
-        let result = send(&client, &request).await?;
+        let result = send(client, &request).await?;
         *stage = Stage::Booked;
 
         let mut sentences = vec![format!(
@@ -161,7 +164,7 @@ impl Book {
         // Sealing an unchanged epoch again could move a capped pool's shares.
         let mut sealed = Ok(Vec::new());
         if seals && (result.booked > 0 || !lookup.up_to_date.contains(&epoch)) {
-            sealed = sealing::seal_epochs(&client, 0, &[epoch], &client::random_key()?).await;
+            sealed = sealing::seal_epochs(client, 0, &[epoch], &client::random_key()?).await;
         }
         if seals && sealed.is_ok() {
             sentences.push("The epoch is sealed.".to_owned());
