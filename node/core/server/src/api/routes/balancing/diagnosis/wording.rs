@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use billing::money::decimal;
 use ledger::{ContractId, Role};
-use protocol::id_text::{command_line, quoted_id};
+use protocol::id_text::{quoted_id, shell_word};
 use protocol::response::books::diagnosis::Cause;
 
 use super::case::Case;
@@ -145,9 +145,9 @@ pub(super) fn used_up_cap(deal: &Deal<'_>, order: CapOrder) -> Cause {
         CapOrder::Wrong => Cause::warning(
             "cap_out_of_order",
             format!(
-                "{fact}, but later epochs got energy that was due to earlier ones. Run `{}`, add the \
+                "{fact}, but later epochs got energy that was due to earlier ones. Run `gridseal ppa end {} --from start`, add the \
                  PPA and its price changes again under a new id, seal its whole term, and bill again",
-                command_line("ppa end", &[deal.terms.id.as_str()], "--from start")
+                shell_word(deal.terms.id.as_str())
             ),
         ),
     }
