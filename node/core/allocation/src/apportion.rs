@@ -58,6 +58,7 @@ pub fn apportion(total: i64, weights: &[i64], epoch: u64, parts: &mut Vec<i64>) 
 
 /// [`apportion`] for an integer type that is wide enough for every `total × weight`.
 pub(crate) fn apportion_in<N: Integer>(total: N, weights: &[N], epoch: u64, parts: &mut Vec<N>) {
+    // `From<bool>` is the standard conversion that gives 0 and 1 in every integer type.
     let zero = N::from(false);
     let one = N::from(true);
 

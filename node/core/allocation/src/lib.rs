@@ -11,12 +11,17 @@
 //! | --- | --- | --- |
 //! | [`Delivery::Matched`] | 600, 400, 0 | each takes all it can, in *merit order*: lowest priority number first, then oldest first |
 //! | [`Delivery::SharedByNeed`] | 300, 300, 400 | at one priority they form a *pool*, which is divided in proportion to the needs |
-//! | [`Delivery::SharedByKey`], with 70, 20 and 10 % | 600, 200, 100 | each gets at most its part, and nobody gets the unused 100 Wh |
+//! | [`Delivery::SharedByKey`], with 70, 20 and 10 % | 600, 200, 100 | of the parts 700, 200 and 100, the first buyer needs only 600 |
 //!
-//! What no contract takes goes to the seller's upstream. If contracts of equal priority have different owners, the owners take turns
-//! (`turn_order`), and ties between them are broken differently in each epoch.
+//! In the last row, the unused 100 Wh aren't offered to the other two PPAs, because their shares are fixed. They remain with the seller
+//! for its later contracts. What no contract takes goes to the seller's *upstream*, the asset to which it delivers its surplus.
+//!
+//! If contracts of equal priority have different owners, the owners take turns (`turn_order`), and ties between them are broken
+//! differently in each epoch.
 //!
 //! # Where to read on
+//!
+//! "Rules 2" and "rules 3" are versions of the ledger's rules ([`Rules`]). Later versions allocate as rules 3 do.
 //!
 //! From rules 3 on, there are two passes. The first (`quantities`) determines the energy, priority by priority, and is the place to
 //! start. In the second (`allocator`), each owner has one turn in which its contracts get their CO2. Rules 2 have only the second
@@ -51,7 +56,7 @@ pub use network::{InputError, Network};
 pub use turn_order::splitmix64;
 pub use types::{Contract, Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};
 
-/// [`allocate_under`] rules 2.
+/// Calls [`allocate_under`] with [`Rules::Two`].
 ///
 /// # Errors
 /// As [`allocate_under`].

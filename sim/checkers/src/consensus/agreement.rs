@@ -12,6 +12,9 @@
 //! The run doesn't read the final state of a node that has left the cluster, has halted, or was deliberately damaged. With fewer than
 //! two final states, only the digests are compared.
 //!
+//! This check reads no log and no state digest. That nodes have the same state at the same log index, which is Raft's state machine
+//! safety, is checked by [`super::states`].
+//!
 //! Nodes can agree on a wrong result, which this check doesn't notice. [`crate::clients::answers`] compares the journals and contracts
 //! with the oracle, and [`super::replay`] compares the state digests, blocks and seal digests with a replay of the log.
 
@@ -56,6 +59,8 @@ fn differing_final_states(history: &History) -> Vec<(u64, String)> {
     violations
 }
 
+/// Returns a violation for each journal of `reference` that `other` lacks or returns differently.
+///
 /// All nodes were asked for the same journals, so those of the reference node are all there are to compare.
 fn differing_journals(reference: &FinalState, other: &FinalState) -> Vec<(u64, String)> {
     let mut violations = Vec::new();

@@ -364,7 +364,8 @@ impl<'a, 'b> Market<'a, 'b> {
         self.divide(pool, available, needs, Self::deliver_matched);
     }
 
-    /// Returns the room of a pool's contracts. A fixed key is first apportioned over `available` plus what the pool has delivered.
+    /// Returns the room of a pool's contracts. A fixed key is first apportioned over `available` plus what the pool has delivered,
+    /// because a pool can be served several times, and the shares apply to its total.
     pub(super) fn pool_rooms(&mut self, pool: &[u32], available: i128, fixed_parts: FixedParts) -> Vec<i128> {
         let shares: Vec<i128> = pool
             .iter()

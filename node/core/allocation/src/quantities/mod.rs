@@ -31,8 +31,10 @@ struct Ranked {
     contract: u32,
 }
 
-/// Returns the energy of each non-firm contract, or else an amount that its `load_min` refused. `accounts` must be new, and
-/// `all_turns` is the turn order over all contracts.
+/// Returns the energy of each non-firm contract. `accounts` must be new, and `all_turns` is the turn order over all contracts.
+///
+/// If a contract delivers nothing because of its `load_min`, its entry is the largest amount that was refused. The second pass sees
+/// that this is below `load_min`, and so can report why the contract delivers nothing.
 pub(crate) fn quantities<'a>(
     network: &'a Network,
     values: &'a Values,

@@ -14,8 +14,9 @@
 //! - An outcome is stored until the latest `not_after` of its attempts has passed. By then all of them are refused as expired, so no
 //!   envelope takes effect twice. One that is signed anew after that counts as a new request.
 //! - `not_after` may be at most [`LIFETIME_MS`] ahead, which bounds how long one attempt occupies the table.
-//! - Some refusals aren't stored ([`Ledger::forgets`]), such as a reached limit. The same envelope may then succeed later.
-//! - If a node signs for a client without a key, it derives the nonce from the request's `Idempotency-Key`, if there is one.
+//! - Two kinds of refusal aren't stored ([`Ledger::forgets`]), so the same envelope may succeed later. One is a reached limit. The other
+//!   is any refusal for a key with a budget whose roles only operators have granted, because operators can create such keys at will.
+//! - A node signs for a client that has no signing key. It derives the nonce from the `Idempotency-Key` header, if there is one.
 
 use crate::base::canonical::Canonical;
 use crate::crypto::digest::Digest;
@@ -51,6 +52,9 @@ impl Ledger {
         if is_admitted {
             // A retry is charged too, because it can keep the outcome stored for longer.
             self.charge_outcome(envelope, &outcome);
+
+            // This is unrelated to retries. Older builds can't decode a stored replacement, even a refused or pending one, so the ledger
+            // records that it has admitted one.
             if matches!(envelope.action, Action::ReplaceContract { .. }) && !self.replacements.in_use {
                 self.replacements.in_use = true;
             }

@@ -63,7 +63,7 @@ impl Gateway {
         caller_nonce: Option<Nonce>,
         until: Deadlines,
     ) -> Result<Receipt, RequestError> {
-        // The nonce is chosen once, so that the ledger takes all envelopes below for the same request.
+        // The nonce is chosen once, so that the ledger treats every envelope signed below as the same request.
         let nonce = caller_nonce.unwrap_or_else(|| self.inner.entropy.nonce());
         let sign = |action, now: Timestamp| {
             sign_envelope(key, self.inner.cluster, nonce, now.plus(LIFETIME_MS), action)
@@ -173,7 +173,7 @@ impl Gateway {
                     return receipt.ok().and_then(Result::ok).ok_or(RequestError::Unknown);
                 }
 
-                // These may pass, so try again.
+                // These failures may be temporary, so try again.
                 Err(NotProposed::Unknown) => may_be_in_log = true,
                 Err(NotProposed::NoLeader | NotProposed::Busy) => {}
 

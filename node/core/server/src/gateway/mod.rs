@@ -23,14 +23,16 @@
 //!    expiry time `not_after` ([`Ledger::remembered`]). A later envelope with that id isn't executed. If it has the same action, it
 //!    gets the stored outcome in a [`Receipt`] marked `duplicate`; otherwise it is refused as `NonceReused`. The table is replicated
 //!    state, so it survives restarts and changes of leader.
-//! 3. **The outcome reaches every attempt** that waits on this node, because [`Waiters`] are found by the same id.
+//! 3. **The outcome reaches every attempt** that waits on this node with the same action, because [`Waiters`] are found by the id.
 //!
 //! An expiry time is at most 15 minutes ahead, and a retry with a later one extends the record. Once the record is dropped, a copy of the
 //! old envelope is refused as expired, but a newly signed one counts as a new request. So does the retry of a request that was turned
 //! away without using up its nonce, for example by a rate limit.
 //!
-//! The gateway keeps no record of finished requests. It only reads the ledger's table, so that a retry is not turned away by a limit
-//! that the first attempt has passed ([`admission`]).
+//! The gateway keeps no record of finished requests, but it can answer a retry from the ledger's table in two cases. If the signer has
+//! a rate limit, the retry gets the stored outcome, usually without a log entry, so that it isn't turned away by a limit that the first
+//! attempt has passed ([`admission`]). If a time jump has expired a client's envelope while its outcome is still stored, that outcome
+//! replaces the refusal.
 
 mod admin_commands;
 mod admission;
