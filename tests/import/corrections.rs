@@ -141,16 +141,23 @@ fn a_file_that_sets_a_correction_back_gets_a_warning_under_any_heading() {
 }
 
 #[test]
-fn a_known_zero_is_booked_under_its_own_label() {
+fn a_zero_under_another_label_is_booked_and_reported_as_new() {
     let node = Node::start();
     node.import(&["--meter", "m"], &[&table("Bezug (kWh)", &["0,000", "0,200"])]);
     let better = table("Verbrauch (kWh)", &["0,000", "0,300"]);
-    assert_eq!(node.import(&["--meter", "m"], &[&better]).0, [0, 1, 1]);
+    assert_eq!(node.import(&["--meter", "m"], &[&better]).0, [1, 1, 0]);
 
     let journal = node
         .0
         .ok(1, "balancing.journal", &json!({"assetId": "m", "epoch": FIRST}));
     assert!(journal.to_string().contains("Verbrauch"), "{journal}");
+
+    // Values that are reported as known leave the journal as it is.
+    assert_eq!(node.import(&["--meter", "m"], &[&better]).0, [0, 0, 2]);
+    let again = node
+        .0
+        .ok(1, "balancing.journal", &json!({"assetId": "m", "epoch": FIRST}));
+    assert_eq!(again["statements"], journal["statements"]);
 }
 
 #[test]

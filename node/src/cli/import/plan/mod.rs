@@ -315,18 +315,20 @@ impl<'a> Planner<'a> {
             } else {
                 verdict
             };
-            *match verdict {
-                Verdict::New => &mut self.new,
-                Verdict::Known if !confirmed.iter().any(|place| amount.overlaps(&known[*place])) => {
-                    &mut self.known
-                }
-                Verdict::Known | Verdict::Correction => &mut self.changed,
-            } += 1;
-
             let own = totals
                 .iter()
                 .find(|total| total.label == *window.channel(entry).label);
-            if verdict != Verdict::Known || needs_own_zero(entry, own, stored) {
+            let is_booked = verdict != Verdict::Known || needs_own_zero(entry, own, stored);
+            let confirms = confirmed.iter().any(|place| amount.overlaps(&known[*place]));
+
+            match verdict {
+                Verdict::New => self.new += 1,
+                Verdict::Correction => self.changed += 1,
+                Verdict::Known if confirms => self.changed += 1,
+                Verdict::Known if is_booked => self.new += 1,
+                Verdict::Known => self.known += 1,
+            }
+            if is_booked {
                 changes.push(Change {
                     entry,
                     clear: None,
