@@ -327,6 +327,92 @@ fn a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
 }
 
 #[test]
+fn a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
+    for options in ["", "[archive]\nafter_epochs = 0\n"] {
+        let cluster = &Plan::nodes(1).options(options).start();
+        let capped = |id| json!({"contractId": id, "energy_total": 3000, "priority": -1});
+        add(cluster, "weir", "inn", capped("beer"));
+        add(cluster, "weir", "mill", json!({}));
+        book(cluster, "weir", 0..4, -3);
+        book(cluster, "inn", 0..4, 3);
+        book(cluster, "mill", 0..4, 3);
+        for epoch in [3, 0, 1, 2] {
+            cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": FIRST + epoch}));
+        }
+        if !options.is_empty() {
+            wait_archived(cluster, 1, "statements");
+        }
+
+        // The mill got the first epoch's energy, which was the inn's.
+        let first = format!("bill mill --at {FIRST} --wait --complete --format json");
+        let refusal = run(cluster, &first);
+        let advice = refusal.2.clone();
+        assert_says(
+            refusal,
+            1,
+            &["`beer`, which can affect `mill`", "later epochs got energy"],
+        );
+
+        obey(cluster, &advice);
+        add(cluster, "weir", "inn", capped("anew"));
+        seal(cluster);
+        let (code, out, error) = run(cluster, &first);
+        assert!(code == 0 && out.contains(r#""0.000000""#), "{out}{error}");
+        assert_eq!(codes(cluster, "mill"), "");
+    }
+}
+
+#[test]
+fn a_buyers_correction_that_a_used_up_cap_ignored_concerns_no_later_period() {
+    let cluster = &Plan::nodes(1).start();
+    add(cluster, "weir", "mill", json!({"energy_total": 5000}));
+    book(cluster, "weir", 0..4, -9);
+    book(cluster, "mill", 0..4, 2);
+    seal(cluster);
+    assert_eq!(codes(cluster, "mill"), "cap_used_up");
+
+    // The delivery stays the same, so only the buyer gets a new seal.
+    book(cluster, "mill", [0], 3);
+    seal(cluster);
+    assert_eq!(codes(cluster, "mill"), "cap_out_of_order");
+
+    let later = format!("bill mill --at {} --wait --complete", FIRST + 3);
+    assert_says(run(cluster, &later), 0, &["has used up its lifetime cap"]);
+}
+
+#[test]
+fn a_side_with_only_zeros_gets_a_note_and_a_wrong_sign_a_warning() {
+    let cluster = &Plan::nodes(1).start();
+    add(cluster, "park", "mill", json!({}));
+    cluster.ok(
+        1,
+        "asset.upsert",
+        &json!({"assetId": "panel", "balancerule": {"from": "park", "to": "park"}, "valid_from": FIRST}),
+    );
+
+    // The kWh that the seller's meter and the buyer drew, and the side without energy.
+    for (panel, mill, idle) in [(0, 2, Some("park")), (-2, 0, Some("mill")), (2, 2, None)] {
+        book(cluster, "panel", 0..4, panel);
+        book(cluster, "mill", 0..4, mill);
+        seal(cluster);
+
+        let said = bill(cluster, "0.00");
+        match idle {
+            Some(side) => assert_eq!(
+                said,
+                format!(
+                    "note: the PPA `mill` depends on `{side}`, whose meter values in this period are all 0"
+                )
+            ),
+            None => assert!(
+                said.starts_with("warning: an active contract delivered nothing"),
+                "{said}"
+            ),
+        }
+    }
+}
+
+#[test]
 fn a_register_that_has_ended_is_named_until_it_has_zeros() {
     let cluster = &Plan::nodes(1).start();
     let book_night = |epochs: std::ops::Range<u64>, drawn| {

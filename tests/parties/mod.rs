@@ -1,6 +1,7 @@
 //! Clusters that several parties found together.
 
 mod audit;
+mod cap_order;
 mod clients;
 mod community_page;
 mod consent;

@@ -12,6 +12,7 @@
 //! The shadow ledger trusts an epoch that is loaded from this node's archive.
 
 mod archiver;
+mod cap_history;
 mod compact_cache;
 mod content;
 mod dry_run;

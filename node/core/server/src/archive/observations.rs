@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
+use std::sync::Arc;
 
 use ledger::base::canonical::Canonical as _;
 use ledger::model::merit_order::Reason;
@@ -12,6 +13,7 @@ use ledger::state::archive::Row;
 use ledger::{ContractId, Epoch, Label, Ledger};
 use raft::AttachmentError;
 
+use super::cap_history::{CapHistories, CapHistory, Moment};
 use super::content::Content;
 use super::journals::MOST_BYTES;
 use super::meter_history::{Booking, Days, MeterHistory, net_energy};
@@ -38,11 +40,14 @@ pub(crate) struct CappedEpochs {
     pub(crate) delivered: EpochSet,
     /// The epochs whose seals found the cap used up.
     pub(crate) fulfilled: EpochSet,
-    /// A seal has no reason for a delivery that the cap only reduced. That can have happened in these corrected or too small ones.
-    pub(crate) doubtful: EpochSet,
-    /// It can also have happened in the uncorrected delivery that was sealed last.
-    pub(crate) sealed_last: Option<Epoch>,
-    last_block: u64,
+}
+
+/// A seal of a watched asset.
+struct FoundSeal {
+    asset: u32,
+    moment: Moment,
+    /// Only an owner's is read.
+    content: Option<Arc<Seal>>,
 }
 
 /// What is watched in a range of epochs, and what was found. Assets are given by number.
@@ -58,6 +63,9 @@ pub struct Observations {
     with_energy: EpochSet,
     owners: BTreeSet<u32>,
     capped: BTreeMap<ContractId, CappedEpochs>,
+    /// The owners, and the witnesses of the caps' histories.
+    sealed_assets: BTreeSet<u32>,
+    cap_histories: CapHistories,
 }
 
 impl Observations {
@@ -74,6 +82,8 @@ impl Observations {
             with_energy: EpochSet::default(),
             owners: BTreeSet::new(),
             capped: BTreeMap::new(),
+            sealed_assets: BTreeSet::new(),
+            cap_histories: CapHistories::default(),
         }
     }
 
@@ -97,7 +107,21 @@ impl Observations {
 
     pub(crate) fn watch_cap(&mut self, owner: u32, version: &ContractId) {
         self.owners.insert(owner);
+        self.sealed_assets.insert(owner);
         self.capped.entry(version.clone()).or_default();
+    }
+
+    /// Unlike [`Observations::watch_cap`], this takes memory for each epoch.
+    pub(crate) fn watch_cap_history(&mut self, owner: u32, versions: Vec<ContractId>, witnesses: Vec<u32>) {
+        self.owners.insert(owner);
+        self.sealed_assets.insert(owner);
+        self.sealed_assets.extend(&witnesses);
+        self.cap_histories.watch(versions, witnesses);
+    }
+
+    /// The number of the window's epochs that have statements.
+    pub(crate) fn booked_epochs(&self) -> usize {
+        self.booked.len()
     }
 
     /// Whether it would read more of the archive than a bill may.
@@ -134,6 +158,11 @@ impl Observations {
         self.capped.get(version)
     }
 
+    /// `None` unless the history of the contract's cap is watched.
+    pub(crate) fn cap_history(&self, version: &ContractId) -> Option<&CapHistory> {
+        self.cap_histories.get(version)
+    }
+
     /// Like [`Archive::observe`], from a ledger without an archive.
     pub(crate) fn add_all_resident(&mut self, ledger: &Ledger) {
         for epoch in self.booked.clone() {
@@ -151,19 +180,28 @@ impl Observations {
         }
         self.add_bookings(epoch.get(), bookings);
 
-        let owners = self
-            .owners
-            .iter()
-            .filter_map(|owner| ledger.asset_numbered(*owner));
-        let newest = Vec::from_iter(owners.filter_map(|owner| ledger.seals(owner, epoch).last()));
-        for record in newest {
-            self.add_seal(&record.seal, record.index);
+        let mut seals = Vec::new();
+        for &asset in &self.sealed_assets {
+            let Some(id) = ledger.asset_numbered(asset) else {
+                continue;
+            };
+            for record in ledger.seals(id, epoch) {
+                seals.push(FoundSeal {
+                    asset,
+                    moment: Moment {
+                        block: record.index,
+                        leaf: record.leaf,
+                    },
+                    content: self.owners.contains(&asset).then(|| Arc::clone(&record.seal)),
+                });
+            }
         }
+        self.add_seals(epoch.get(), &seals);
     }
 
     fn add_archived(&mut self, epoch: Epoch, tables: &[Content]) -> io::Result<()> {
         let mut bookings = Vec::new();
-        let mut newest_seals = BTreeMap::new();
+        let mut found = Vec::new();
         for [statements, seals] in tables.as_chunks::<2>().0 {
             if !self.meters.is_empty() {
                 for (row, label) in format::rows(&statements.open("statements", epoch)?)? {
@@ -171,21 +209,43 @@ impl Observations {
                 }
             }
             if !self.owners.is_empty() {
-                let table = seals.open("seals", epoch)?;
-                let seals = table
-                    .numbers("asset_number")?
-                    .into_iter()
-                    .zip(table.texts("content")?.into_iter().zip(table.longs("block")?));
-                newest_seals.extend(seals.filter(|(asset, _)| self.owners.contains(asset)));
+                found.extend(self.archived_seals(epoch, seals)?);
             }
         }
 
         self.add_bookings(epoch.get(), bookings);
-        for (content, block) in newest_seals.values() {
-            let seal = Seal::from_bytes(content.data()).map_err(io::Error::other)?;
-            self.add_seal(&seal, block.cast_unsigned());
-        }
+        self.add_seals(epoch.get(), &found);
         Ok(())
+    }
+
+    fn archived_seals(&self, epoch: Epoch, seals: &Content) -> io::Result<Vec<FoundSeal>> {
+        let table = seals.open("seals", epoch)?;
+        let contents = table.texts("content")?;
+        let blocks = table.longs("block")?;
+        let leaves = table.numbers("leaf")?;
+
+        let mut found = Vec::new();
+        for (row, asset) in table.numbers("asset_number")?.into_iter().enumerate() {
+            if !self.sealed_assets.contains(&asset) {
+                continue;
+            }
+
+            let mut content = None;
+            if self.owners.contains(&asset) {
+                let seal = Seal::from_bytes(contents[row].data()).map_err(io::Error::other)?;
+                content = Some(Arc::new(seal));
+            }
+            let moment = Moment {
+                block: blocks[row].cast_unsigned(),
+                leaf: leaves[row],
+            };
+            found.push(FoundSeal {
+                asset,
+                moment,
+                content,
+            });
+        }
+        Ok(found)
     }
 
     fn add_row(&self, bookings: &mut Vec<Booking>, row: &Row, label: Option<&Label>) {
@@ -233,7 +293,23 @@ impl Observations {
         }
     }
 
-    fn add_seal(&mut self, seal: &Seal, block: u64) {
+    /// Each asset's seals must come oldest first.
+    fn add_seals(&mut self, epoch: u64, seals: &[FoundSeal]) {
+        let newest = BTreeMap::from_iter(seals.iter().map(|seal| (seal.asset, seal.moment)));
+        for found in seals {
+            let Some(seal) = &found.content else {
+                continue;
+            };
+
+            self.cap_histories.add_deliveries(seal, found.moment);
+            if newest[&found.asset] == found.moment {
+                self.add_newest_seal(seal);
+            }
+        }
+        self.cap_histories.end_epoch(epoch, &newest);
+    }
+
+    fn add_newest_seal(&mut self, seal: &Seal) {
         let epoch = seal.epoch.get();
         for served in &seal.contracts {
             let Some(found) = self.capped.get_mut(&served.contract) else {
@@ -241,17 +317,8 @@ impl Observations {
             };
             match served.reason {
                 Some(Reason::Fulfilled) => found.fulfilled.push(epoch),
-                Some(Reason::BelowLoadMin) => found.doubtful.push(epoch),
                 Some(_) => {}
-                None => {
-                    found.delivered.push(epoch);
-                    if seal.version > 0 {
-                        found.doubtful.push(epoch);
-                    } else if block >= found.last_block {
-                        found.sealed_last = Some(seal.epoch);
-                        found.last_block = block;
-                    }
-                }
+                None => found.delivered.push(epoch),
             }
         }
     }

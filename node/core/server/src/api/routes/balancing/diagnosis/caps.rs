@@ -16,21 +16,6 @@ pub(super) fn watch(case: &Case<'_>, deal: &Deal<'_>, observations: &mut Observa
     }
 }
 
-/// Plans to observe the whole terms of the PPAs whose caps are used up, since any period may have got them. `None` without such a PPA.
-pub(super) fn plan_used_up(case: &Case<'_>) -> Option<Observations> {
-    let used_up = Vec::from_iter(case.deals.iter().filter(|deal| deal.is_used_up_in(&case.period)));
-    if used_up.is_empty() {
-        return None;
-    }
-
-    let terms = EpochSet::union(used_up.iter().map(|deal| &deal.active));
-    let mut observations = Observations::new(case.ledger, terms.span(), case.time.days_of(&case.period));
-    for deal in used_up {
-        watch(case, deal, &mut observations);
-    }
-    Some(observations)
-}
-
 /// The epochs of the period that may take some of a cap's room.
 pub(super) fn limited(case: &Case<'_>, deal: &Deal<'_>, observations: &Observations) -> Vec<Epoch> {
     let mut epochs = Vec::new();
@@ -43,8 +28,8 @@ pub(super) fn limited(case: &Case<'_>, deal: &Deal<'_>, observations: &Observati
     epochs.into_iter().flat_map(Epoch::new).collect()
 }
 
-/// The epochs that may have lost energy to later ones, so that the period is affected. The likeliest come first.
-pub(super) fn passed_over(case: &Case<'_>, deal: &Deal<'_>, observations: &Observations) -> Vec<Epoch> {
+/// The epochs in which a loss of energy to later ones would affect the period. The observations must begin with the period.
+pub(super) fn at_risk(case: &Case<'_>, deal: &Deal<'_>, observations: &Observations) -> EpochSet {
     let versions = of_versions(deal, observations);
     let delivered = EpochSet::union(versions.iter().map(|found| &found.delivered));
 
@@ -52,22 +37,7 @@ pub(super) fn passed_over(case: &Case<'_>, deal: &Deal<'_>, observations: &Obser
     let has_delivered = !delivered.within(case.period.clone()).is_empty();
     let start = if has_delivered { 0 } else { case.period.start };
     let last_delivery = delivered.span().end.saturating_sub(1);
-    let relevant = start..last_delivery.min(case.period.end);
-
-    let mut epochs = Vec::new();
-    for found in &versions {
-        epochs.extend(found.fulfilled.within(relevant.clone()).epochs());
-    }
-
-    // A pool divides by what is left of the caps, so with a whole cap nearly any delivery would be larger.
-    if !deal.is_in_pool() {
-        for found in &versions {
-            let sealed_last = found.sealed_last.map(Epoch::get);
-            epochs.extend(sealed_last.filter(|epoch| relevant.contains(epoch)));
-            epochs.extend(found.doubtful.within(relevant.clone()).epochs());
-        }
-    }
-    epochs.into_iter().flat_map(Epoch::new).collect()
+    deal.active.within(start..last_delivery.min(case.period.end))
 }
 
 fn of_versions<'a>(deal: &Deal<'_>, observations: &'a Observations) -> Vec<&'a CappedEpochs> {

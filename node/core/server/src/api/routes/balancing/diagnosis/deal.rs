@@ -11,6 +11,7 @@ use ledger::query::listing::Listing;
 
 use crate::base::epoch_set::EpochSet;
 
+#[derive(Clone)]
 pub(super) struct Deal<'a> {
     pub(super) ppa: Ppa<'a>,
     pub(super) terms: &'a Terms,
@@ -71,6 +72,13 @@ impl<'a> Deal<'a> {
         }
     }
 
+    /// The sides whose meter values limit the delivery.
+    pub(super) fn deciding_sides(&self) -> impl Iterator<Item = &'a AssetId> {
+        [self.seller, self.buyer]
+            .into_iter()
+            .filter(|side| self.depends_on(side))
+    }
+
     /// From its first active epoch to its last.
     pub(super) fn span(&self) -> Range<u64> {
         self.active.span()
@@ -91,7 +99,12 @@ impl<'a> Deal<'a> {
 
     /// Whether its lifetime cap allows another delivery; `None` without a cap.
     pub(super) fn cap_has_room(&self) -> Option<bool> {
-        let room = self.terms.energy_total?.wide() - self.delivered;
+        self.cap_has_room_after(self.delivered)
+    }
+
+    /// Like [`Deal::cap_has_room`], at a time when it had delivered this energy.
+    pub(super) fn cap_has_room_after(&self, delivered: i128) -> Option<bool> {
+        let room = self.terms.energy_total?.wide() - delivered;
         Some(room >= self.terms.load_min.wide().max(1))
     }
 }

@@ -1,14 +1,16 @@
-//! Finds how a PPA's own terms have limited it: its dates, its cap, or a firm delivery that nothing sealed.
+//! Finds what else has limited a PPA: its dates, its cap, a side without energy, or a firm delivery that nothing sealed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::Epoch;
 use ledger::model::contract::Delivery;
 use ledger::model::merit_order::cap;
+use ledger::{AssetId, Epoch};
 
 use super::caps;
 use super::case::Case;
 use super::deal::Deal;
+use super::sides::Sides;
+use super::zeros;
 use crate::archive::observations::Observations;
 use crate::base::epoch_set::EpochSet;
 
@@ -22,17 +24,22 @@ pub(super) struct Findings {
     pub(super) unsealed: EpochSet,
     /// The epochs in which a cap that now has room may have limited it.
     pub(super) capped: Vec<Epoch>,
+    /// A side that limits its deliveries, and has only zeros in the period.
+    pub(super) idle_side: Option<AssetId>,
 }
 
 /// The findings for each of the case's PPAs, in order.
-pub(super) fn of(case: &Case<'_>, observations: &Observations) -> Vec<Findings> {
+pub(super) fn of(case: &Case<'_>, sides: &Sides<'_>, observations: &Observations) -> Vec<Findings> {
     let awaited = BTreeSet::from_iter(case.ledger.firm_epochs(case.period.clone(), Some(case.asset)));
+    let idle = zeros::idle_sides(case, sides, observations);
 
     let mut all = Vec::new();
     for deal in &case.deals {
+        let idle_side = deal.deciding_sides().find(|side| idle.contains(side));
         all.push(Findings {
             unsealed: unsealed(case, deal, observations, &awaited),
             capped: caps::limited(case, deal, observations),
+            idle_side: idle_side.cloned(),
             ..Findings::default()
         });
     }

@@ -10,9 +10,11 @@
 //! ```
 
 mod budget;
+mod cap_order;
 mod caps;
 mod case;
 mod deal;
+mod dry_runs;
 mod findings;
 mod flaws;
 mod gaps;
@@ -20,31 +22,30 @@ mod sides;
 mod survey;
 mod waiting;
 mod wording;
+mod zeros;
 
+use std::collections::BTreeMap;
 use std::ops::Range;
-use std::time::Duration;
 
 use ledger::model::contract::Delivery;
-use ledger::{AssetId, ContractId, DryRun, Epoch, Ledger, Refusal};
+use ledger::{AssetId, ContractId, DryRun, Epoch, Ledger};
 use protocol::request;
 use protocol::response::books::diagnosis::Diagnosis;
 use tokio::time::Instant;
 
 use self::case::{Case, Time};
 use self::deal::Deal;
+use self::dry_runs::{CHECKING, Search, find_epoch};
 use self::findings::Findings;
 use self::flaws::Flaws;
 use self::sides::Sides;
 use self::survey::{Survey, TooLarge};
-use self::wording::{CapOrder, Resealing};
+use self::wording::Resealing;
 use super::bill::{asset_and_period, period_too_large};
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::archive::observations::Observations;
 use crate::bill::{MOST_EPOCHS, Period, is_of_community};
 
-/// How long a request may spend on dry runs.
-const CHECKING: Duration = Duration::from_secs(5);
 /// The memory that is reserved for a request, in bytes.
 const RESERVED_BYTES: usize = 16 << 20;
 
@@ -85,13 +86,13 @@ async fn diagnose(
     let mut sides = Sides::default();
     let mut flaws = Flaws::default();
     let mut findings = Vec::from_iter(case.deals.iter().map(|_| Findings::default()));
-    let mut used_up = None;
+    let mut cap_orders = BTreeMap::new();
     let is_checked = is_for_payment(&case);
     if is_checked && !case.deals.is_empty() {
         sides = raft::block_in_place(|| Sides::of(&case, &case.period));
         (flaws, findings) = investigate(request, &case, &sides).await?;
         excuse_nights(request, &case, &mut flaws).await?;
-        used_up = observe_used_up_caps(request, &case).await?;
+        cap_orders = cap_order::of(request, &case, &sides).await?;
     }
     let mut waiting = raft::block_in_place(|| waiting::of(&case, &sides));
 
@@ -105,13 +106,23 @@ async fn diagnose(
     };
     let mut diagnoses = Vec::new();
     let about_values = wording::flaws(&case, &sides, &flaws, &time);
-    for ((deal, found), mut causes) in case.deals.iter().zip(&findings).zip(about_values) {
+    for (place, mut causes) in about_values.into_iter().enumerate() {
+        let deal = &case.deals[place];
+        let found = &findings[place];
         let id = &deal.terms.id;
+
         let resealing = try_resealing(request, deal, &found.capped, deadline).await?;
         causes.extend(wording::warnings(&case, deal, found, resealing, &time));
         if deal.is_used_up_in(&case.period) {
-            let order = check_cap_order(request, &case, deal, used_up.as_ref(), deadline).await?;
-            causes.push(wording::used_up_cap(deal, order));
+            causes.push(wording::used_up_cap(deal, cap_orders.get(id).copied()));
+        }
+        for rival in sides
+            .used_up_rivals
+            .values()
+            .filter(|rival| rival.affects == place)
+        {
+            let order = cap_orders[&rival.deal.terms.id];
+            causes.extend(wording::rivals_cap(deal, &rival.deal, order));
         }
         for what in waiting.remove(id).unwrap_or_default() {
             causes.push(wording::waiting(id, what));
@@ -141,7 +152,7 @@ async fn investigate<'a>(
 
     Ok(raft::block_in_place(|| {
         let flaws = Flaws::of(&survey, case.time);
-        (flaws, findings::of(case, &survey.observations))
+        (flaws, findings::of(case, sides, &survey.observations))
     }))
 }
 
@@ -183,22 +194,6 @@ async fn excuse_nights(request: &ApiRequest, case: &Case<'_>, flaws: &mut Flaws<
     Ok(())
 }
 
-/// `None` if no cap is used up, or if the terms of those PPAs are too long to read.
-async fn observe_used_up_caps(
-    request: &ApiRequest,
-    case: &Case<'_>,
-) -> Result<Option<Observations>, ApiError> {
-    let Some(mut observations) = raft::block_in_place(|| caps::plan_used_up(case)) else {
-        return Ok(None);
-    };
-    if observations.is_too_large(case.ledger) {
-        return Ok(None);
-    }
-
-    request.backend.observe(&mut observations).await?;
-    Ok(Some(observations))
-}
-
 /// The amounts of a study or a community are on other documents, which have their own checks of the meters.
 fn is_for_payment(case: &Case<'_>) -> bool {
     if is_of_community(case.asset.as_str()) {
@@ -224,57 +219,6 @@ async fn try_resealing(
             Search::Unfinished => Resealing::Unchecked,
         },
     )
-}
-
-async fn check_cap_order(
-    request: &ApiRequest,
-    case: &Case<'_>,
-    deal: &Deal<'_>,
-    observations: Option<&Observations>,
-    deadline: Instant,
-) -> Result<CapOrder, ApiError> {
-    let Some(observations) = observations else {
-        return Ok(CapOrder::Unchecked);
-    };
-
-    let epochs = caps::passed_over(case, deal, observations);
-    Ok(
-        match find_epoch(request, deal, &epochs, deadline, DryRun::delivers_more_if_first).await? {
-            Search::Found(_) => CapOrder::Wrong,
-            Search::NotFound => CapOrder::Right,
-            Search::Unfinished => CapOrder::Unchecked,
-        },
-    )
-}
-
-enum Search {
-    Found(Epoch),
-    NotFound,
-    Unfinished,
-}
-
-/// Finds an epoch in which a PPA would deliver more. A seal's reason `fulfilled` stays even where there was nothing to deliver, so only
-/// a dry run can tell.
-async fn find_epoch(
-    request: &ApiRequest,
-    deal: &Deal<'_>,
-    epochs: &[Epoch],
-    deadline: Instant,
-    delivers_more: fn(DryRun, &ContractId) -> Result<bool, Refusal>,
-) -> Result<Search, ApiError> {
-    for &epoch in epochs {
-        if Instant::now() >= deadline {
-            return Ok(Search::Unfinished);
-        }
-
-        let run = request.ledger_at(epoch).await?.dry_run(epoch, None);
-        match raft::block_in_place(|| delivers_more(run?, &deal.terms.id).ok()) {
-            None => return Ok(Search::Unfinished),
-            Some(true) => return Ok(Search::Found(epoch)),
-            Some(false) => tokio::task::yield_now().await,
-        }
-    }
-    Ok(Search::NotFound)
 }
 
 fn has_capped_pool(ledger: &Ledger, epoch: Epoch) -> bool {

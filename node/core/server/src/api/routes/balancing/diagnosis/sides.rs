@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use ledger::{AssetId, ROOT};
+use ledger::{AssetId, ContractId, ROOT};
 
 use super::budget::{Budget, Exhausted};
 use super::case::Case;
@@ -31,6 +31,13 @@ pub(super) struct Dependency<'a> {
     pub(super) epochs: EpochSet,
 }
 
+/// A PPA of other assets whose deliveries can change the bill.
+pub(super) struct Rival<'a> {
+    pub(super) deal: Deal<'a>,
+    /// The place among the case's PPAs of the one that leads there.
+    pub(super) affects: usize,
+}
+
 #[derive(Default)]
 pub(super) struct Sides<'a> {
     /// The nearest come first.
@@ -39,6 +46,8 @@ pub(super) struct Sides<'a> {
     pub(super) epochs: BTreeMap<&'a AssetId, EpochSet>,
     /// The sides that both buy and sell.
     pub(super) resellers: BTreeSet<&'a AssetId>,
+    /// The rivals whose lifetime caps are used up.
+    pub(super) used_up_rivals: BTreeMap<&'a ContractId, Rival<'a>>,
     /// For each unreadable side and the partner that leads to it, the unreadable assets that compete with that partner.
     hidden_rivals: BTreeMap<[&'a AssetId; 2], BTreeSet<&'a AssetId>>,
     pub(super) is_partial: bool,
@@ -98,7 +107,19 @@ impl<'a> Sides<'a> {
                     let known = self.epochs.get(side).map_or(0, |known| known.ranges().len());
                     budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known)?;
 
-                    if deal.depends_on(side) && (is_readable || case.may_read(Part::Whole, side)) {
+                    if !is_readable && !case.may_read(Part::Whole, side) {
+                        continue;
+                    }
+
+                    let is_own = deal.seller == case.asset || deal.buyer == case.asset;
+                    if !is_own && !epochs.is_empty() && deal.cap_has_room() == Some(false) {
+                        let terms = deal.terms;
+                        self.used_up_rivals.entry(&terms.id).or_insert_with(|| Rival {
+                            deal: Deal::clone(deal),
+                            affects: from.deal,
+                        });
+                    }
+                    if deal.depends_on(side) {
                         level.extend(self.reach(side, from.side, from.deal, &epochs));
                     }
                 }

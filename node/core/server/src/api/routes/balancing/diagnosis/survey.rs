@@ -110,9 +110,7 @@ impl<'a> Survey<'a> {
         }
 
         // The asset's energy serves only the notes on dates, for which some of its meters will do.
-        let billed = EpochSet::from(case.period.clone());
-        let mut budget = Budget(max_meters(period));
-        let (own, _) = descend(case, case.asset, billed, &mut budget, |_, epochs| epochs);
+        let (own, _) = meters_of(case, case.asset);
         for meter in own {
             observations.watch_energy(meter.number, &meter.epochs);
         }
@@ -201,6 +199,13 @@ fn find_checks<'a>(
         }
     }
     (checks, Ok(()))
+}
+
+/// Lists an asset and all that are below it in the period, as far as the budget allows.
+pub(super) fn meters_of(case: &Case<'_>, top: &AssetId) -> (Vec<Meter>, Result<(), Exhausted>) {
+    let billed = EpochSet::from(case.period.clone());
+    let mut budget = Budget(max_meters(&case.period));
+    descend(case, top, billed, &mut budget, |_, epochs| epochs)
 }
 
 /// Lists an asset and those below it, as far as the budget allows. `restrict` chooses among the epochs in which one is linked.

@@ -8,6 +8,7 @@ use ledger::{ContractId, Role};
 use protocol::id_text::{quoted_id, shell_word};
 use protocol::response::books::diagnosis::Cause;
 
+use super::cap_order::CapOrder;
 use super::case::Case;
 use super::deal::Deal;
 use super::findings::Findings;
@@ -30,14 +31,6 @@ pub(super) enum Resealing {
     DeliversMore,
     /// `gridseal seal` skips this epoch, to keep the shares of a capped pool.
     DeliversMoreIfForced(u64),
-    Unchecked,
-}
-
-/// Whether a cap that is used up went to the earliest epochs with energy.
-#[derive(Clone, Copy)]
-pub(super) enum CapOrder {
-    Right,
-    Wrong,
     Unchecked,
 }
 
@@ -123,31 +116,80 @@ fn unchecked_partners(case: &Case<'_>, sides: &Sides<'_>) -> Cause {
     let unreadable = BTreeSet::from_iter(all.filter(|side| !case.may_read(Part::Whole, side)));
 
     let message = format!(
-        "any PPAs between {} and assets that this key may not read weren't checked. Values that are missing there can change this bill",
+        "any PPAs between {} and assets that this key may not read weren't checked. Missing values or a lifetime cap there can change this bill",
         names(unreadable.iter())
     );
     Cause::note(Cause::PARTNERS_UNCHECKED, message)
 }
 
-pub(super) fn used_up_cap(deal: &Deal<'_>, order: CapOrder) -> Cause {
-    let id = quoted_id(&deal.terms.id);
-    let total = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
-    let fact = format!("the PPA {id} has used up its lifetime cap of {total} kWh");
+/// A bill that isn't for payment has no `order`.
+pub(super) fn used_up_cap(deal: &Deal<'_>, order: Option<CapOrder>) -> Cause {
+    let fact = format!("the PPA {} {}", quoted_id(&deal.terms.id), has_used_up(deal));
 
     match order {
-        CapOrder::Right => Cause::note("cap_used_up", fact),
-        CapOrder::Unchecked => Cause::note(
+        None => Cause::note(
             "cap_used_up",
-            format!(
-                "{fact}, in the epochs that were sealed first. It wasn't checked whether those are the earliest"
-            ),
+            format!("{fact}, in the epochs that were sealed first"),
         ),
+        Some(order) => about_order(&deal.terms.id, order, &fact, "cap_used_up"),
+    }
+}
+
+/// `None` if the rival's cap is in order.
+pub(super) fn rivals_cap(deal: &Deal<'_>, rival: &Deal<'_>, order: CapOrder) -> Option<Cause> {
+    if order == CapOrder::Right {
+        return None;
+    }
+
+    let fact = format!(
+        "the PPA {}, which can affect {}, {}",
+        quoted_id(&rival.terms.id),
+        quoted_id(&deal.terms.id),
+        has_used_up(rival)
+    );
+    Some(about_order(
+        &rival.terms.id,
+        order,
+        &fact,
+        Cause::PARTNERS_UNCHECKED,
+    ))
+}
+
+fn has_used_up(deal: &Deal<'_>) -> String {
+    let total = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
+    format!("has used up its lifetime cap of {total} kWh")
+}
+
+fn about_order(id: &ContractId, order: CapOrder, fact: &str, note_code: &str) -> Cause {
+    let repair = format!(
+        "`gridseal ppa end {} --from start`, add the PPA and its price changes again under a new id, seal its whole term, and bill again",
+        shell_word(id.as_str())
+    );
+
+    match order {
+        CapOrder::Right => Cause::note(note_code, fact.to_owned()),
         CapOrder::Wrong => Cause::warning(
             "cap_out_of_order",
+            format!("{fact}, but later epochs got energy that was due to earlier ones. Run {repair}"),
+        ),
+        CapOrder::Unchecked => Cause::warning(
+            "cap_unchecked",
             format!(
-                "{fact}, but later epochs got energy that was due to earlier ones. Run `gridseal ppa end {} --from start`, add the \
-                 PPA and its price changes again under a new id, seal its whole term, and bill again",
-                shell_word(deal.terms.id.as_str())
+                "{fact}, but there are too many epochs to check whether it went to the earliest ones. If they were sealed in order \
+                 of time, use --strict in place of --complete. Otherwise run {repair}"
+            ),
+        ),
+        CapOrder::Doubtful => Cause::warning(
+            "cap_unchecked",
+            format!(
+                "{fact}, and earlier epochs were sealed after that. Only a key that may read both sides can check whether they lost \
+                 energy. If they didn't, use --strict in place of --complete. Otherwise run {repair}"
+            ),
+        ),
+        CapOrder::Private => Cause::note(
+            note_code,
+            format!(
+                "{fact}. Whether that went to the earliest epochs wasn't checked for the side that this key may not read"
             ),
         ),
     }
@@ -237,6 +279,16 @@ pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: Sh
             causes.push(Cause::note(Cause::DATES, message));
         }
     }
+
+    if let Some(side) = &found.idle_side
+        && deal.is_active_within(&case.period)
+    {
+        let message = format!(
+            "the PPA {id} depends on {}, whose meter values in this period are all 0",
+            quoted_id(side)
+        );
+        causes.push(Cause::note("only_zeros", message));
+    }
     causes
 }
 
@@ -287,4 +339,24 @@ fn seal(case: &Case<'_>, first: u64, last: u64) -> String {
         );
     }
     format!("Run `gridseal seal --from {first} --to {last}`, and bill again")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cap_that_is_too_large_to_check_fails_a_complete_bill_and_names_the_ways_out() {
+        let cause = about_order(
+            &"sun".parse().expect("an id"),
+            CapOrder::Unchecked,
+            "",
+            "cap_used_up",
+        );
+
+        assert!(cause.warning);
+        for way in ["--strict", "gridseal ppa end sun --from start"] {
+            assert!(cause.message.contains(way), "{cause:?}");
+        }
+    }
 }

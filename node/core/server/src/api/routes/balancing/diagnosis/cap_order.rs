@@ -1,0 +1,167 @@
+//! Checks whether the lifetime caps that are used up went to the earliest epochs with energy.
+//!
+//! An epoch can have lost energy only if it was last sealed while the cap was used up, and a later one has a delivery. A dry run then
+//! tells whether it did. That reveals whether both sides had energy, so a reader who may not know this gets an answer that rests only
+//! on the deliveries and on the seals of its own side.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ledger::{ContractId, DryRun, Epoch};
+use tokio::time::Instant;
+
+use super::caps;
+use super::case::Case;
+use super::deal::Deal;
+use super::dry_runs::{CHECKING, Search, find_epoch};
+use super::sides::Sides;
+use crate::api::http::{ApiError, ApiRequest};
+use crate::api::reader::Part;
+use crate::archive::observations::Observations;
+use crate::base::epoch_set::EpochSet;
+
+/// The number of epochs of all histories that one pass collects. Each takes about 50 bytes.
+const MAX_HISTORY_EPOCHS: usize = 250_000;
+/// After this time, no further pass begins.
+const MAX_TIME: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CapOrder {
+    Right,
+    Wrong,
+    /// There is too much to read, or there are too many dry runs.
+    Unchecked,
+    /// The readable side was sealed out of order, and the other side's values decide whether that matters.
+    Doubtful,
+    /// Nothing that the reader may see is out of order.
+    Private,
+}
+
+/// A PPA that delivered in the period or later.
+struct Suspect<'a, 'b> {
+    deal: &'b Deal<'a>,
+    at_risk: EpochSet,
+}
+
+/// The order of each used-up cap among the case's PPAs and their rivals.
+pub(super) async fn of<'a>(
+    request: &ApiRequest,
+    case: &Case<'a>,
+    sides: &Sides<'a>,
+) -> Result<BTreeMap<&'a ContractId, CapOrder>, ApiError> {
+    let mut deals = Vec::from_iter(case.deals.iter().filter(|deal| deal.is_used_up_in(&case.period)));
+    deals.extend(sides.used_up_rivals.values().map(|rival| &rival.deal));
+    let mut orders = BTreeMap::from_iter(deals.iter().map(|deal| (id(deal), CapOrder::Unchecked)));
+    if deals.is_empty() {
+        return Ok(orders);
+    }
+
+    // A cap that was used up before the period can't affect it, however long its history is.
+    let mut recent = raft::block_in_place(|| plan_recent(case, &deals));
+    if recent.is_too_large(case.ledger) {
+        return Ok(orders);
+    }
+    request.backend.observe(&mut recent).await?;
+
+    let mut suspects = Vec::new();
+    for deal in deals {
+        let at_risk = caps::at_risk(case, deal, &recent);
+        if at_risk.is_empty() {
+            orders.insert(id(deal), CapOrder::Right);
+        } else {
+            suspects.push(Suspect { deal, at_risk });
+        }
+    }
+
+    let end = Instant::now() + MAX_TIME;
+    let epochs = whole_terms(case, &suspects).booked_epochs();
+    let per_pass = (MAX_HISTORY_EPOCHS / epochs.max(1)).max(1);
+    for batch in suspects.chunks(per_pass) {
+        let mut histories = raft::block_in_place(|| plan_histories(case, batch));
+        if Instant::now() >= end || histories.is_too_large(case.ledger) {
+            continue;
+        }
+        request.backend.observe(&mut histories).await?;
+
+        let deadline = Instant::now() + CHECKING;
+        for suspect in batch {
+            let order = judge(request, case, suspect, &histories, deadline).await?;
+            orders.insert(id(suspect.deal), order);
+        }
+    }
+    Ok(orders)
+}
+
+fn id<'a>(deal: &Deal<'a>) -> &'a ContractId {
+    &deal.terms.id
+}
+
+/// Plans to observe the deliveries from the period on.
+fn plan_recent(case: &Case<'_>, deals: &[&Deal<'_>]) -> Observations {
+    let terms = EpochSet::union(deals.iter().map(|deal| &deal.active));
+    let window = case.period.start..terms.span().end;
+
+    let mut observations = Observations::new(case.ledger, window, case.time.days_of(&case.period));
+    for deal in deals {
+        caps::watch(case, deal, &mut observations);
+    }
+    observations
+}
+
+fn whole_terms(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
+    let terms = EpochSet::union(suspects.iter().map(|suspect| &suspect.deal.active));
+    Observations::new(case.ledger, terms.span(), case.time.days_of(&case.period))
+}
+
+fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
+    let mut observations = whole_terms(case, suspects);
+    for Suspect { deal, .. } in suspects {
+        let Some(owner) = case.ledger.asset_number(&deal.terms.asset) else {
+            continue;
+        };
+
+        let versions = deal.ppa.versions().map(|version| version.id.clone());
+        let witnesses = [deal.seller, deal.buyer]
+            .into_iter()
+            .filter(|side| case.may_read(Part::Whole, side))
+            .filter_map(|side| case.ledger.asset_number(side));
+        observations.watch_cap_history(owner, versions.collect(), witnesses.collect());
+    }
+    observations
+}
+
+async fn judge(
+    request: &ApiRequest,
+    case: &Case<'_>,
+    suspect: &Suspect<'_, '_>,
+    histories: &Observations,
+    deadline: Instant,
+) -> Result<CapOrder, ApiError> {
+    let deal = suspect.deal;
+    let Some(history) = histories.cap_history(id(deal)) else {
+        return Ok(CapOrder::Unchecked);
+    };
+    let limited = history.sealed_when(|delivered| deal.cap_has_room_after(delivered) == Some(false));
+    let passed_over = limited.intersection(&suspect.at_risk);
+
+    if !may_try(case, deal) {
+        if passed_over.is_empty() {
+            return Ok(CapOrder::Private);
+        }
+        return Ok(CapOrder::Doubtful);
+    }
+
+    let epochs = Vec::from_iter(passed_over.epochs().flat_map(Epoch::new));
+    let search = find_epoch(request, deal, &epochs, deadline, DryRun::delivers_more_if_first).await?;
+    Ok(match search {
+        Search::Found(_) => CapOrder::Wrong,
+        Search::NotFound => CapOrder::Right,
+        Search::Unfinished => CapOrder::Unchecked,
+    })
+}
+
+/// Whether the reader may know the result of a dry run, and sees all seals that show where one is needed.
+fn may_try(case: &Case<'_>, deal: &Deal<'_>) -> bool {
+    let mut needed = deal.deciding_sides().chain([&deal.terms.asset]);
+    needed.all(|side| case.may_read(Part::Whole, side))
+}

@@ -1,0 +1,42 @@
+//! Seals copies of epochs, to find one in which a PPA would deliver more.
+
+use std::time::Duration;
+
+use ledger::{ContractId, DryRun, Epoch, Refusal};
+use tokio::time::Instant;
+
+use super::deal::Deal;
+use crate::api::http::{ApiError, ApiRequest};
+
+/// How long one round of dry runs may take.
+pub(super) const CHECKING: Duration = Duration::from_secs(5);
+
+pub(super) enum Search {
+    Found(Epoch),
+    NotFound,
+    Unfinished,
+}
+
+/// Finds an epoch in which a PPA would deliver more. A seal's reason `fulfilled` stays even where there was nothing to deliver, so only
+/// a dry run can tell.
+pub(super) async fn find_epoch(
+    request: &ApiRequest,
+    deal: &Deal<'_>,
+    epochs: &[Epoch],
+    deadline: Instant,
+    delivers_more: fn(DryRun, &ContractId) -> Result<bool, Refusal>,
+) -> Result<Search, ApiError> {
+    for &epoch in epochs {
+        if Instant::now() >= deadline {
+            return Ok(Search::Unfinished);
+        }
+
+        let run = request.ledger_at(epoch).await?.dry_run(epoch, None);
+        match raft::block_in_place(|| delivers_more(run?, &deal.terms.id).ok()) {
+            None => return Ok(Search::Unfinished),
+            Some(true) => return Ok(Search::Found(epoch)),
+            Some(false) => tokio::task::yield_now().await,
+        }
+    }
+    Ok(Search::NotFound)
+}

@@ -1,0 +1,175 @@
+//! What each party learns about the order in which a lifetime cap was used up.
+
+use ed25519_dalek::SigningKey;
+use ledger::model::contract::{Delivery, Direction, Status, Terms};
+use ledger::{Action, Epoch, GramsCo2, MicroCurrency, Role, Settlement, Wh};
+use serde_json::json;
+
+use crate::common::parties::{Parties, Party};
+
+/// A seller and a buyer with a cap of 3 Wh. In the second of two epochs, both have that much.
+struct Pair {
+    name: &'static str,
+    /// Their energy in the first epoch.
+    fed_in: i64,
+    drawn: i64,
+    /// Whether the first epoch's values come after the second was sealed.
+    is_late: bool,
+}
+
+const PAIRS: [Pair; 4] = [
+    Pair {
+        name: "lost",
+        fed_in: 3,
+        drawn: 3,
+        is_late: true,
+    },
+    Pair {
+        name: "dark",
+        fed_in: 0,
+        drawn: 3,
+        is_late: true,
+    },
+    Pair {
+        name: "away",
+        fed_in: 3,
+        drawn: 0,
+        is_late: true,
+    },
+    Pair {
+        name: "tidy",
+        fed_in: 1,
+        drawn: 1,
+        is_late: false,
+    },
+];
+
+fn sale(id: &str, seller: &str, buyer: &str, first: Epoch, cap: Option<Wh>) -> Action {
+    let terms = Terms {
+        id: id.parse().expect("an id"),
+        asset: seller.parse().expect("an id"),
+        partner: buyer.parse().expect("an id"),
+        direction: Direction::To,
+        delivery: Delivery::Matched,
+        energy: Wh::new(10).expect("small"),
+        load_min: Wh::ZERO,
+        load_max: None,
+        energy_total: cap,
+        valid_from: Some(first),
+        valid_until: None,
+        price: MicroCurrency::ZERO,
+    };
+    Action::AddContract {
+        terms,
+        status: Status::Active,
+        priority: 1,
+    }
+}
+
+fn book_and_seal(party: &Party, key: &SigningKey, pair: &str, epoch: Epoch, fed_in: i64, drawn: i64) {
+    let total = |owner: &str, energy| Settlement {
+        meter: format!("{owner}/{pair}").parse().expect("an id"),
+        epoch,
+        consumption: Wh::new(energy).expect("small"),
+        label: "l".parse().expect("a label"),
+        co2eq: GramsCo2::ZERO,
+        autoseal: None,
+    };
+    let totals = vec![total("coop", -fed_in), total("factory", drawn)];
+
+    for action in [
+        Action::SetTotals { totals },
+        Action::SealEpoch { epoch, under: None },
+    ] {
+        let done = party.submit(key, action).ok();
+        assert!(done["pending"].is_null(), "{done}");
+    }
+}
+
+#[test]
+fn the_order_of_a_cap_reveals_no_energy_of_an_unreadable_side() {
+    let parties = Parties::start("");
+    let coop = &parties.all[0];
+    let [all, seller, buyer, neighbour] = ["all", "seller", "buyer", "neighbour"].map(|name| coop.key(name));
+    parties.grant(&all, Role::Operator, "*");
+    parties.grant(&all, Role::Metering, "*");
+    parties.grant(&seller, Role::Reader, "coop/");
+    parties.grant(&buyer, Role::Reader, "factory/");
+    parties.grant(&neighbour, Role::Reader, "grid/");
+
+    let now = coop.now().get() / 900_000;
+    let [first, second] = [now - 2, now - 1].map(|number| Epoch::new(number).expect("an epoch"));
+    let create = |asset: &str| {
+        let action = Action::UpsertAsset {
+            asset: asset.parse().expect("an id"),
+            kind: None,
+            rule: None,
+            metadata: [].into(),
+        };
+        coop.submit(&all, action).ok();
+    };
+    for Pair { name, .. } in PAIRS {
+        let [roof, hall] = ["coop", "factory"].map(|owner| format!("{owner}/{name}"));
+        create(&roof);
+        create(&hall);
+        coop.submit(&all, sale(name, &roof, &hall, first, Wh::new(3).ok()))
+            .ok();
+    }
+    create("grid/barn");
+    coop.submit(&all, sale("rest", "coop/lost", "grid/barn", first, None))
+        .ok();
+
+    for pair in PAIRS.iter().filter(|pair| !pair.is_late) {
+        book_and_seal(coop, &all, pair.name, first, pair.fed_in, pair.drawn);
+    }
+    for pair in &PAIRS {
+        book_and_seal(coop, &all, pair.name, second, 3, 3);
+    }
+    for pair in PAIRS.iter().filter(|pair| pair.is_late) {
+        book_and_seal(coop, &all, pair.name, first, pair.fed_in, pair.drawn);
+    }
+
+    let diagnosis = |key, asset: &str| {
+        let period = json!({"assetId": asset, "from": first, "to": first});
+        coop.read(key, "balancing.diagnosis", &period).ok().to_string()
+    };
+    assert!(diagnosis(&all, "factory/lost").contains("cap_out_of_order"));
+    for asset in ["factory/dark", "factory/away", "factory/tidy"] {
+        let found = diagnosis(&all, asset);
+        assert!(
+            found.contains("cap_used_up") && !found.contains(r#""warning":true"#),
+            "{found}"
+        );
+    }
+
+    // Each side gets the same warning whether or not the other had energy.
+    let lost = diagnosis(&buyer, "factory/lost");
+    assert!(
+        lost.contains("cap_unchecked") && lost.contains("--strict"),
+        "{lost}"
+    );
+    assert_eq!(diagnosis(&buyer, "factory/dark").replace("dark", "lost"), lost);
+    for asset in ["coop/lost", "coop/away"] {
+        let found = diagnosis(&seller, asset);
+        assert!(
+            found.contains("cap_unchecked") && !found.contains("cap_out_of_order"),
+            "{found}"
+        );
+    }
+
+    for (key, asset) in [(&buyer, "factory/tidy"), (&seller, "coop/tidy")] {
+        let found = diagnosis(key, asset);
+        assert!(
+            found.contains("earliest epochs wasn't checked") && !found.contains(r#""warning":true"#),
+            "{found}"
+        );
+    }
+
+    // The capped PPA is a rival of the neighbour's, and a secret from it.
+    assert!(diagnosis(&all, "grid/barn").contains("cap_out_of_order"));
+    let found = diagnosis(&neighbour, "grid/barn");
+    assert!(
+        found.contains("partners_unchecked") && !found.contains("cap_") && !found.contains("`lost`"),
+        "{found}"
+    );
+}
