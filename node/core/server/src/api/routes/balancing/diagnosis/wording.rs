@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use billing::money::decimal;
 use ledger::{ContractId, Role};
-use protocol::id_text::{quoted_id, shell_word};
+use protocol::id_text::{command_line, quoted_id};
 use protocol::response::books::diagnosis::Cause;
 
 use super::cap_order::CapOrder;
@@ -162,8 +162,8 @@ fn has_used_up(deal: &Deal<'_>) -> String {
 
 fn about_order(id: &ContractId, order: CapOrder, fact: &str, note_code: &str) -> Cause {
     let repair = format!(
-        "`gridseal ppa end {} --from start`, add the PPA and its price changes again under a new id, seal its whole term, and bill again",
-        shell_word(id.as_str())
+        "`{}`, add the PPA and its price changes again under a new id, seal its whole term, and bill again",
+        command_line("ppa end", &[id.as_str()], "--from start")
     );
 
     match order {
