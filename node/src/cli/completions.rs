@@ -26,9 +26,12 @@ impl Completions {
     pub(super) fn run(self) -> Result<(), Failure> {
         // Only the script lists the actions. `call` itself takes any, because a newer node may have more.
         let actions = PossibleValuesParser::new(request::ALL.iter().map(|spec| spec.name));
-        let with_actions = |argument: clap::Arg| match argument.get_id() == "action" {
-            true => argument.value_parser(actions.clone()),
-            false => argument,
+        let with_actions = |argument: clap::Arg| {
+            if argument.get_id() == "action" {
+                argument.value_parser(actions.clone())
+            } else {
+                argument
+            }
         };
         let mut command = Cli::command().mut_subcommand("call", |call| call.mut_args(with_actions));
         let mut script = Vec::new();

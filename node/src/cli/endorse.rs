@@ -32,7 +32,8 @@ async fn unlinked(client: &Client, node_count: usize) -> Result<Unlinked, Failur
 }
 
 async fn majority_report(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
-    let (mut reports, mut last_error) = (Vec::new(), String::new());
+    let mut reports = Vec::new();
+    let mut last_error = String::new();
     for response in client.fetch_all(&request::cluster::Unlinked::new()).await? {
         match response {
             Ok(report) => reports.push(report),
@@ -51,7 +52,8 @@ pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), F
     let node_count = options.node_count()?;
     let Unlinked { voters: sets, admins } = unlinked(client, node_count).await?;
     for voters in &sets {
-        let (voters, admins) = (voters.clone(), admins.clone());
+        let voters = voters.clone();
+        let admins = admins.clone();
         admin::submit(
             client,
             &options.data(),

@@ -170,7 +170,8 @@ impl FaultController {
         let mut delays = self.delays.lock();
         for &peer in self.nodes.iter() {
             if peer != node && other.is_none_or(|other| other == peer) {
-                let (low, high) = (node.min(peer), node.max(peer));
+                let low = node.min(peer);
+                let high = node.max(peer);
                 delays.retain(|(a, b, _)| (*a, *b) != (low, high));
                 delays.extend(ms.map(|ms| (low, high, ms)));
             }
@@ -262,7 +263,8 @@ fn harm_link(broken: &mut FaultState, node: NodeId, harm: FaultKind, other: Node
     if node == other {
         return Err(format!("node {node} has no link to itself"));
     }
-    let (comes, goes) = ((other, node), (node, other));
+    let comes = (other, node);
+    let goes = (node, other);
     match harm {
         FaultKind::Cut => broken.links.extend([comes, goes]),
         FaultKind::Deaf => broken.links.extend([comes]),

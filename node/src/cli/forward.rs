@@ -67,8 +67,8 @@ impl Forward {
         let listen = |kind| {
             signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
         };
-        let (mut interrupt, mut terminate) =
-            (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+        let mut interrupt = listen(SignalKind::interrupt())?;
+        let mut terminate = listen(SignalKind::terminate())?;
         let stop = async {
             tokio::select! {
                 _ = interrupt.recv() => {}

@@ -111,11 +111,12 @@ fn alternatives(data: &Path, cluster: &Cluster) -> String {
             .founders()
             .any(|id| genesis.nodes.iter().all(|(founder, _)| *founder != id))
     });
-    match has_new_nodes {
-        true => format!(
+    if has_new_nodes {
+        format!(
             "{start_over}. To keep the ledger, give each new node `genesis = false`, and add it to the running cluster with `gridseal member add`"
-        ),
-        false => start_over.to_owned(),
+        )
+    } else {
+        start_over.to_owned()
     }
 }
 
@@ -177,11 +178,10 @@ pub(super) fn hint(rules: &RulesStatus) -> String {
     if newest <= rules.in_force {
         return String::new();
     }
-    let reason = match rules.in_force == 2 {
-        true => {
-            " Newer rules are recommended: under rules 2, a buyer can be billed beyond its demand, and a worse priority can be served first."
-        }
-        false => "",
+    let reason = if rules.in_force == 2 {
+        " Newer rules are recommended: under rules 2, a buyer can be billed beyond its demand, and a worse priority can be served first."
+    } else {
+        ""
     };
     match rules.unknown_to.as_slice() {
         nodes @ [_, ..] => {

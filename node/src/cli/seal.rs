@@ -42,14 +42,18 @@ impl Command {
     async fn seal(mut self) -> Result<(), Failure> {
         self.period.resolve_last(&self.connection, PATIENCE).await?;
         let client = self.connection.connect(PATIENCE).await?;
-        let (epochs, key) = (self.ended_epochs(&client).await?, client::random_key()?);
+        let epochs = self.ended_epochs(&client).await?;
+        let key = client::random_key()?;
         let due = without_up_to_date(&client, &epochs).await?;
         if let Some(under) = self.under.as_deref().filter(|_| due.is_empty()) {
             // No request to seal will expose a mistyped asset.
             client.fetch(0, &asset::Get::new(under)).await?;
         }
         let progress = Progress::new("epochs", due.len() as u64);
-        let (mut rest, mut changed, mut held, mut first_held) = (&due[..], 0, 0, None);
+        let mut rest = &due[..];
+        let mut changed = 0;
+        let mut held = 0;
+        let mut first_held = None;
         while let Some(first) = rest.first() {
             let results = match self.under.as_deref() {
                 None => sealing::seal_some(&client, 0, &rest[..rest.len().min(BATCH)], &key).await,
@@ -100,7 +104,8 @@ impl Command {
         };
         let current = (now + lag_ms.map_or(0, |lag| lag.max(0).unsigned_abs())) / epoch_ms;
         let period = self.period.period(epoch_ms)?;
-        let (first, end) = (period.first.get(), period.last.get() + 1);
+        let first = period.first.get();
+        let end = period.last.get() + 1;
         if first >= current {
             return Err(Failure::Refused(format!(
                 "no epoch of this period has ended: it begins with epoch {first}, and the current one is {current}"

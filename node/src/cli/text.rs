@@ -18,10 +18,11 @@ pub(in crate::cli) fn printable(text: &str) -> Cow<'_, str> {
     }
     let mut escaped = String::with_capacity(text.len() + 8);
     for c in text.chars() {
-        match is_command(c) {
+        if is_command(c) {
             // Writing to a string never fails.
-            true => drop(write!(escaped, "\\u{:04x}", u32::from(c))),
-            false => escaped.push(c),
+            drop(write!(escaped, "\\u{:04x}", u32::from(c)))
+        } else {
+            escaped.push(c)
         }
     }
     escaped.into()

@@ -30,11 +30,13 @@ impl Audit {
         let mut run = self.source.open()?;
         let claimed = self.source.read(&mut run, &mut |_| Ok(())).await?;
 
-        let (billing_runs, clearings) = (run.replay.billing_runs(), run.replay.clearings());
+        let billing_runs = run.replay.billing_runs();
+        let clearings = run.replay.clearings();
         let report = run.replay.finish(&claimed)?;
         if self.json {
             let mut all = json!(report);
-            (all["cluster"], all["log_bytes"]) = (json!(run.genesis.cluster()), json!(run.bytes));
+            all["cluster"] = json!(run.genesis.cluster());
+            all["log_bytes"] = json!(run.bytes);
             all["billing_runs"] = json!(billing_runs);
             all["clearings"] = json!(clearings);
             if let Some(index) = run.withheld_from {

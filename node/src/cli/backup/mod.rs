@@ -203,10 +203,11 @@ impl Backup {
         }
         best.map(|(_, node, disk)| (node, disk)).ok_or_else(|| {
             let which = self.id.map_or("any node".to_owned(), |id| format!("node {id}"));
-            at(&self.place.data)(match unfit.is_empty() {
-                true => format!("has no data of {which}; run this on the node's machine, and name its data directory with --data"),
-                false => unfit.join("; "),
-            })
+            at(&self.place.data)(if unfit.is_empty() {
+format!("has no data of {which}; run this on the node's machine, and name its data directory with --data")
+} else {
+unfit.join("; ")
+})
         })
     }
 

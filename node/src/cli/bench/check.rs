@@ -158,7 +158,8 @@ async fn journal(
     }
     // The slice's meters that belong to this journal, as indices into `found`. The range may be empty.
     let within = |slice: &Slice| {
-        let (meters, side) = (slice.meters(), &side.meters);
+        let meters = slice.meters();
+        let side = &side.meters;
         let position = |meter: usize| meter.clamp(side.start, side.end) - side.start;
         position(meters.start)..position(meters.end)
     };

@@ -186,7 +186,8 @@ impl Population {
         }
         let mut rules = Vec::new();
         for (street, meters) in self.streets() {
-            let (id, town) = (street_id(street), town_id(street / TOWN));
+            let id = street_id(street);
+            let town = town_id(street / TOWN);
             rules.push(Upsert::new(&id).balancerule(Rule::both(&town)));
             rules.extend(meters.map(|meter| {
                 let rule = if self.delivers(meter) {

@@ -41,7 +41,8 @@ impl Sealer {
         let work = tokio::spawn(async move {
             let (blocks, awaited) = mpsc::unbounded_channel();
             let sealing = async {
-                let (blocks, mut seals) = (blocks, Seals::default());
+                let blocks = blocks;
+                let mut seals = Seals::default();
                 loop {
                     let epoch: Option<u64> = tokio::select! {
                         biased;
@@ -119,7 +120,8 @@ async fn time_certificates(
 
 /// Waits until every node reports a block as certified.
 pub(super) async fn certified_everywhere(client: &Client, block: u64) -> Result<(), Failure> {
-    let (poll, request) = (Poll::new(POLL, TIMEOUT), ApiRequest::get("/metrics"));
+    let poll = Poll::new(POLL, TIMEOUT);
+    let request = ApiRequest::get("/metrics");
     for node in 0..client.len() {
         loop {
             let metrics = client.send(node, &request).await?.map_err(Failure::Unavailable)?;

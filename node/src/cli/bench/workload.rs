@@ -76,9 +76,10 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
         Encoding::Lines | Encoding::Packed => Vec::new(),
     };
 
-    let parts = match workload.by_town {
-        true => population.towns().map(Some).collect(),
-        false => vec![None],
+    let parts = if workload.by_town {
+        population.towns().map(Some).collect()
+    } else {
+        vec![None]
     };
     let sealer = workload
         .seals()
@@ -138,7 +139,8 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
         (restart, load.stop().await)
     };
     let (restart, sent) = restart.await;
-    let (restart, sent) = (restart?, sent?);
+    let restart = restart?;
+    let sent = sent?;
     let checked = check::check(&cluster.client, &population, &sent, workload.check).await?;
     cluster.agreed().await?;
     drop(cluster);

@@ -69,7 +69,8 @@ async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
             .await
         && !approval.success
     {
-        let (name, remedy) = (quoted_id(asset), held::approve(asset, epoch));
+        let name = quoted_id(asset);
+        let remedy = held::approve(asset, epoch);
         return format!(
             "Each seal of {name} needs approval: {remedy}. {seal} then seals it, or names what else holds it"
         );

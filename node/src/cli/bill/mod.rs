@@ -205,7 +205,8 @@ impl Command {
     /// Fetches the bill until it is final and confirmed, or until the options say to stop waiting.
     async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
-        let (mut unchecked, mut has_waited) = (u64::MAX, false);
+        let mut unchecked = u64::MAX;
+        let mut has_waited = false;
         loop {
             let started = Instant::now();
             let (proof, bill) = self.fetch_bill(client, earlier).await?;
@@ -255,14 +256,15 @@ impl Command {
     }
 
     fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
-        match self.period.period(proof.genesis.epoch_ms)? == proof.period
+        if self.period.period(proof.genesis.epoch_ms)? == proof.period
             && proof.since.is_none()
             && self.spellings().contains(&proof.asset.to_string())
         {
-            true => Ok(()),
-            false => Err(Failure::Refused(
+            Ok(())
+        } else {
+            Err(Failure::Refused(
                 "the node returned the bill of another asset or period".to_owned(),
-            )),
+            ))
         }
     }
 }
@@ -314,12 +316,14 @@ async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failu
 /// Pairs the earlier proof with a new one of its period.
 async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, Failure> {
     if (&earlier.genesis, &earlier.asset) != (&proof.genesis, &proof.asset) {
-        let (asset, cluster) = (&earlier.asset, earlier.genesis.cluster());
+        let asset = &earlier.asset;
+        let cluster = earlier.genesis.cluster();
         return Err(Failure::Usage(format!(
             "--since: that is a bill of {asset} in cluster {cluster}; expected one of this asset in this cluster"
         )));
     }
-    let (old, new) = (&earlier.period, &proof.period);
+    let old = &earlier.period;
+    let new = &proof.period;
     let current = if (old.first, old.last) == (new.first, new.last) {
         None
     } else if old.last < new.first || new.last < old.first {

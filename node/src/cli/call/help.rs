@@ -79,9 +79,10 @@ fn row(param: &Param) -> String {
         _ => "=VALUE".to_owned(),
     };
     let usage = format!("{}{value}", param.name);
-    match usage.len() <= WIDTH {
-        true => format!("  {usage:WIDTH$}  {}", param.about),
-        false => format!("  {usage}\n  {:WIDTH$}  {}", "", param.about),
+    if usage.len() <= WIDTH {
+        format!("  {usage:WIDTH$}  {}", param.about)
+    } else {
+        format!("  {usage}\n  {:WIDTH$}  {}", "", param.about)
     }
 }
 

@@ -35,9 +35,10 @@ impl Doubt {
     ];
 
     fn of(name: &str, unit: Unit, value: f64) -> Option<Doubt> {
-        let small_energy = match LIMITS.contains(&name) {
-            true => SMALL_LIMIT_WH,
-            false => SMALL_VALUE_WH,
+        let small_energy = if LIMITS.contains(&name) {
+            SMALL_LIMIT_WH
+        } else {
+            SMALL_VALUE_WH
         };
         match unit {
             _ if value == 0.0 => None,
@@ -134,15 +135,16 @@ fn check(objects: &[&Value], fields: &[(&str, Unit)], list: Option<&str>) -> Vec
 pub(super) fn missing_price(spec: &Spec, items: &[Value]) -> Option<String> {
     let is_contract = spec.declares("partnerId") && spec.declares("price");
     let count = items.iter().filter(|item| item["price"].is_null()).count();
-    (is_contract && count > 0).then(|| match spec.body.is_list() {
-        true => format!(
+    (is_contract && count > 0).then(|| if spec.body.is_list() {
+format!(
             "warning: {count} of {} contracts have no price, so their energy is free",
             items.len()
-        ),
-        false => "warning: the contract has no price, so its energy is free. If you didn't mean that, cancel it, and make another with a \
+        )
+} else {
+"warning: the contract has no price, so its energy is free. If you didn't mean that, cancel it, and make another with a \
                   price such as price=20ct"
-            .to_owned(),
-    })
+            .to_owned()
+})
 }
 
 /// The latest epoch that the write names by number, with its parameter. A contract may well end years from now.

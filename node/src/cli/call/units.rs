@@ -94,9 +94,10 @@ pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) 
     let name = param.name;
     if let (Some(Unit::Epoch), Some(clock)) = (param.unit, clock) {
         let epoch = parse_epoch(clock, text)?;
-        return Ok(match param.schema == schema::EPOCHS {
-            true => format!("{name}:=[{epoch}]"),
-            false => format!("{name}={epoch}"),
+        return Ok(if param.schema == schema::EPOCHS {
+            format!("{name}:=[{epoch}]")
+        } else {
+            format!("{name}={epoch}")
         });
     }
 

@@ -162,9 +162,11 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(Heading, Properties)> {
 pub(super) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<String> {
     let old = recorded.map(|terms| blocks(terms, operation)).unwrap_or_default();
     let mut removed: BTreeMap<&Heading, usize> = old.iter().map(|(heading, _)| heading).zip(0..).collect();
-    let (mut lines, mut order) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut order = Vec::new();
     for (heading, properties) in blocks(&operation.terms, operation) {
-        let (index, heading) = (removed.remove(&heading), heading.text);
+        let index = removed.remove(&heading);
+        let heading = heading.text;
         let Some(index) = index else {
             let given = properties.iter().filter(|(_, value)| !value.is_empty());
             lines.push(format!(

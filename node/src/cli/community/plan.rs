@@ -132,7 +132,8 @@ impl Comparison {
     }
 
     pub(super) fn print(&self, session: &Session) {
-        let (operation, plan) = (&session.operation, &self.plan);
+        let operation = &session.operation;
+        let plan = &self.plan;
         for warning in &operation.warnings {
             text::note(&format!("warning: {warning}"));
         }

@@ -67,9 +67,12 @@ fn runs(bits: u128, count: usize, name: impl Fn(usize, usize) -> String) -> Stri
 fn conditions(terms: &Terms, when: &When) -> [String; 4] {
     let named = |bits: u16, names: &str| {
         let names: Vec<&str> = names.split(' ').collect();
-        runs(bits.into(), names.len(), |first, last| match first == last {
-            true => names[first].to_owned(),
-            false => format!("{}-{}", names[first], names[last]),
+        runs(bits.into(), names.len(), |first, last| {
+            if first == last {
+                names[first].to_owned()
+            } else {
+                format!("{}-{}", names[first], names[last])
+            }
         })
     };
     let clock = |quarter: usize| format!("{:02}:{:02}", quarter / 4, quarter % 4 * 15);

@@ -84,7 +84,8 @@ fn equal(client: &Client, chains: &[Vec<Block>]) -> Result<Chain, Failure> {
     for (node, chain) in chains.iter().enumerate().skip(1) {
         for (ours, theirs) in first.iter().zip(chain) {
             if ours.digest != theirs.digest || ours.index != theirs.index {
-                let (here, there) = (client.address(0), client.address(node));
+                let here = client.address(0);
+                let there = client.address(node);
                 return Err(Failure::Broken(format!(
                     "{here} and {there} have different blocks: {} with {}, {} with {}",
                     ours.index, ours.digest, theirs.index, theirs.digest

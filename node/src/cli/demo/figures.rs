@@ -191,7 +191,8 @@ async fn metered(
 ) -> Result<(i64, i64), Failure> {
     let request = balancing::Course::new(&meter.id).before(epochs.end).limit(WINDOW);
     let series = client.fetch(turn, &request).await?;
-    let (mut drawn, mut producing) = (0, BTreeSet::new());
+    let mut drawn = 0;
+    let mut producing = BTreeSet::new();
     for entry in series.iter().filter(|entry| epochs.contains(&entry.epoch)) {
         let (got, gave) = entry.got.zip(entry.gave).ok_or_else(|| {
             Failure::Broken(format!(
@@ -199,7 +200,8 @@ async fn metered(
                 meter.id, entry.epoch
             ))
         })?;
-        let (got, gave) = (exact(got)?, exact(gave)?);
+        let got = exact(got)?;
+        let gave = exact(gave)?;
         drawn += got - gave;
         producing.extend((gave > 0).then_some(entry.epoch));
     }
@@ -234,9 +236,10 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
     let journal = client.fetch(turn, &balancing::Journal::new(GROUP, epoch)).await?;
     let statements = journal.statements.iter();
     Ok(statements.fold(Crossing::default(), |mut sum, statement| {
-        let (from, to, energy) = match statement.back {
-            false => (&*statement.from, &*statement.to, statement.energy),
-            true => (&*statement.to, &*statement.from, -statement.energy),
+        let (from, to, energy) = if statement.back {
+            (&*statement.to, &*statement.from, -statement.energy)
+        } else {
+            (&*statement.from, &*statement.to, statement.energy)
         };
         match (&*statement.kind, from, to) {
             ("residual", GRID, GROUP) => sum.from_grid += energy,

@@ -17,7 +17,8 @@ pub(super) async fn epochs(
     node: usize,
     range: Range<u64>,
 ) -> Result<Vec<EpochSummary>, Failure> {
-    let (mut all, mut before) = (Vec::new(), range.end);
+    let mut all = Vec::new();
+    let mut before = range.end;
     while before > range.start {
         let mut request = Epochs::new().limit(PAGE.min(before - range.start) as usize);
         request.before = (before < u64::MAX).then_some(before);

@@ -101,7 +101,8 @@ impl Street {
         ];
         let both = |id: &String| Upsert::new(id).kind("household").balancerule(Rule::both(GROUP));
         assets.extend(self.households.iter().map(both));
-        let (mut loads, mut plants) = (self.households.iter(), self.owners.iter());
+        let mut loads = self.households.iter();
+        let mut plants = self.owners.iter();
         for meter in &week.meters {
             let asset = match meter.kind {
                 Kind::Load => loads.next().map(|house| ("load", Rule::draws_from(house))),

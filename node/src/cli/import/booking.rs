@@ -155,9 +155,10 @@ pub(super) async fn run(
             .chain(planner.take_lines())
             .chain(planner.set_back.take_warnings(&files.clock))
             .for_each(|line| text::note(&line));
-        let sent = match seal {
-            true => sender.book_and_seal(&window, &changes, &lookup.up_to_date).await,
-            false => sender.book(&window, &changes).await,
+        let sent = if seal {
+            sender.book_and_seal(&window, &changes, &lookup.up_to_date).await
+        } else {
+            sender.book(&window, &changes).await
         };
         if let Some(batch) = sender.waiting.get() {
             let remainder = remainder(client, files, &ranges[place..], &mut planner).await?;
@@ -240,7 +241,8 @@ async fn plan<'w>(
     mut shares: Option<&mut Shares<'_>>,
     undone: &str,
 ) -> Result<Vec<Change<'w>>, Failure> {
-    let (mut changes, nothing) = (Vec::new(), Stored::default());
+    let mut changes = Vec::new();
+    let nothing = Stored::default();
     for entries in batches(&window.entries) {
         let totals = lookup.totals(entries).await?;
         for cell in entries.chunk_by(Entry::is_same_cell) {
@@ -259,8 +261,10 @@ async fn plan<'w>(
                         .and_then(|()| keep_unseen(window, &cell[0], totals, files.paths)),
                 })
                 .map_err(|question| {
-                    let (meter, time) = (&window.meters[meter], files.clock.moment(epoch));
-                    let (what, options) = (question.what, question.options);
+                    let meter = &window.meters[meter];
+                    let time = files.clock.moment(epoch);
+                    let what = question.what;
+                    let options = question.options;
                     Failure::Usage(format!(
                         "at {time}, meter {meter} has {what}; {undone}. {options}"
                     ))

@@ -84,14 +84,16 @@ fn zone(text: &str) -> Result<String, &'static str> {
 impl Layout {
     /// The flags over a layout from a community's file. `--layout` replaces all of that but its meter, zone and strictness.
     pub(super) fn over(&self, base: &meters::Layout) -> Result<meters::Layout, Failure> {
-        let (mut given, mut base) = (self.options()?, base.clone());
+        let mut given = self.options()?;
+        let mut base = base.clone();
         if self.layout.is_none() {
             base.options = given.options.or(base.options);
             self.apply_further_flags(&mut base);
             return Ok(base);
         }
         given.options.meter = given.options.meter.or(base.options.meter);
-        (given.options.usual_zone, given.strict) = (base.options.usual_zone, base.strict);
+        given.options.usual_zone = base.options.usual_zone;
+        given.strict = base.strict;
         given.no_guess |= base.no_guess;
         Ok(given)
     }

@@ -101,7 +101,8 @@ impl Stored {
             Some(total) => {
                 total.earlier.push(total.drawn);
                 total.precedes_clear_mark = false;
-                (total.drawn, total.co2) = (total.drawn + drawn, total.co2 + co2);
+                total.drawn += drawn;
+                total.co2 += co2;
             }
             None => self.totals.push(Total {
                 label: label.to_owned(),
@@ -273,9 +274,10 @@ impl<'a> Lookup<'a> {
             found => found?,
         };
         let covered: Vec<u64> = found.iter().flatten().map(|listed| listed.epoch).collect();
-        match request.epochs.starts_with(&covered) {
-            true => Ok(found),
-            false => Err(unasked("a sequence of epochs")),
+        if request.epochs.starts_with(&covered) {
+            Ok(found)
+        } else {
+            Err(unasked("a sequence of epochs"))
         }
     }
 

@@ -126,7 +126,8 @@ impl Review {
 
     /// The other warnings, a line each.
     pub(super) fn lines(&self) -> Vec<String> {
-        let (clock, mut lines) = (self.clock(), Vec::new());
+        let clock = self.clock();
+        let mut lines = Vec::new();
         let namesakes = self.named_after.iter().filter_map(|(meter, (first, other))| {
             Some(format!(
                 "{} and {} have the same name, so both are read as meter {meter}; for two meters, import each with --meter ID",

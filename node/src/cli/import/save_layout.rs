@@ -24,7 +24,9 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
     }
     let mut draft = Draft::new(&given);
     let guessing = given.to_recording();
-    let (mut layout, mut comments, mut guessed) = (guessing.clone(), Vec::new(), Vec::new());
+    let mut layout = guessing.clone();
+    let mut comments = Vec::new();
+    let mut guessed = Vec::new();
     for path in files {
         if given.no_guess {
             draft.examine(&name(path), || Draft::reopen(path));
@@ -38,7 +40,8 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
         }
         comments.push(format!("{}: {report}", name(path)));
         comments.extend(report.notes().iter().map(|note| format!("  {note}")));
-        let (clock, covered) = (Clock::of(Some(&report.zone)), &report.covered);
+        let clock = Clock::of(Some(&report.zone));
+        let covered = &report.covered;
         let time = covered.time();
         for meter in covered.meters() {
             comments.extend(

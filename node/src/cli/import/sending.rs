@@ -103,7 +103,9 @@ impl<'a> Sender<'a> {
         values: usize,
         mut changes: &[Change<'_>],
     ) -> Result<u64, Failure> {
-        let (mut late, mut unsent, mut most) = (0, values, totals::BATCH);
+        let mut late = 0;
+        let mut unsent = values;
+        let mut most = totals::BATCH;
         while !changes.is_empty() {
             let (batch, later) = changes.split_at(batch_length(changes, most));
             let answer = self.client.call(self.node, &request(window, batch)?).await?;

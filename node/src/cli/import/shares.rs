@@ -150,9 +150,12 @@ impl<'a> Shares<'a> {
     /// The share that an epoch has or once had, unless it has the other direction.
     fn share(&self, stored: &Stored, sign: i64) -> Option<Share> {
         let has_gap_mark = !stored.gap_marks.is_empty();
-        let is_share = |total: &&Total| match is_their_label(&total.label) {
-            true => self.includes_readings,
-            false => has_gap_mark && stored.gap_marks.contains(&gap_mark(&total.label, true)),
+        let is_share = |total: &&Total| {
+            if is_their_label(&total.label) {
+                self.includes_readings
+            } else {
+                has_gap_mark && stored.gap_marks.contains(&gap_mark(&total.label, true))
+            }
         };
         let mut totals: Vec<&Total> = stored.totals.iter().filter(is_share).collect();
         // Where another source came first, a forwarder books only a mark.

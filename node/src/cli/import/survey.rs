@@ -91,7 +91,9 @@ impl Settings {
         is_wanted: &impl Fn(&mut T, &Value) -> bool,
         notes: &mut Vec<String>,
     ) -> Result<(Survey<T>, Vec<CounterEnds>), Failure> {
-        let (mut counts, mut estimated, mut ends) = (Counts::new(), 0, Vec::new());
+        let mut counts = Counts::new();
+        let mut estimated = 0;
+        let mut ends = Vec::new();
         let mut review = Review::new(self.fuse);
         let reading = Reading::of(paths);
         let mut names = BTreeMap::<String, usize>::new();

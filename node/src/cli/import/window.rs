@@ -140,7 +140,8 @@ impl Files<'_> {
         let mut window = Window::default();
         let mut places = BTreeMap::<Arc<str>, usize>::new();
         for (file, path) in self.paths.iter().enumerate() {
-            let (mut channels, start) = (Channels::default(), window.entries.len());
+            let mut channels = Channels::default();
+            let start = window.entries.len();
             let summary = read(path, &self.layouts[file], &mut |value| {
                 let channel = channels.record(&value);
                 if epochs.contains(&value.epoch)
@@ -197,12 +198,16 @@ impl Files<'_> {
             return Ok(());
         }
         let mut merged = Vec::with_capacity(window.entries.len());
-        let (mut known, mut repeated, mut lost, mut lost_by_name) = (Vec::new(), 0, Vec::new(), Vec::new());
+        let mut known = Vec::new();
+        let mut repeated = 0;
+        let mut lost = Vec::new();
+        let mut lost_by_name = Vec::new();
         for cell in window.entries.chunk_by(Entry::is_same_cell) {
             for new in cell.chunk_by(|one, other| window.file(one) == window.file(other)) {
-                match known.is_empty() {
-                    true => known.extend(new),
-                    false => repeated += self.overlay(window, &mut known, new, overruled, &mut lost)?,
+                if known.is_empty() {
+                    known.extend(new)
+                } else {
+                    repeated += self.overlay(window, &mut known, new, overruled, &mut lost)?;
                 }
             }
             merged.append(&mut known);
@@ -214,7 +219,9 @@ impl Files<'_> {
             };
             lost_by_name.extend(lost.drain(..).filter(|(loser, _)| is_by_name(loser)));
         }
-        (window.entries, window.repeated, window.lost_by_name) = (merged, repeated, lost_by_name);
+        window.entries = merged;
+        window.repeated = repeated;
+        window.lost_by_name = lost_by_name;
         Ok(())
     }
 
@@ -247,7 +254,8 @@ impl Files<'_> {
                 .entry((files, self.outranks(winner, loser).unwrap_or_default()))
                 .or_default() += 1;
         };
-        let (before, after) = (window.amounts(known), window.amounts(new));
+        let before = window.amounts(known);
+        let after = window.amounts(new);
         let yields = precedence::yielding(&before, &after, |place, own| {
             self.outranks(&known[place], &new[own]).is_some()
         });
@@ -261,7 +269,8 @@ impl Files<'_> {
                 None => taken.push(*entry),
             }
         }
-        let (new, after) = (&taken, window.amounts(&taken));
+        let new = &taken;
+        let after = window.amounts(&taken);
         let comparison = compare(&before, &after);
         let changes = || (0..new.len()).filter(|place| comparison.verdicts[*place] != Verdict::Known);
         let mut kept = Vec::new();
@@ -275,7 +284,8 @@ impl Files<'_> {
                     .map(|own| &new[*own])
                     .min_by_key(|own| (!own.estimated, own.issued));
                 if let Some(repeat) = weakest.filter(|repeat| self.outranks(repeat, &entry).is_some()) {
-                    (entry.estimated, entry.issued) = (repeat.estimated, repeat.issued);
+                    entry.estimated = repeat.estimated;
+                    entry.issued = repeat.issued;
                 }
                 kept.push(entry);
             } else if same.is_none_or(|same| new[same].drawn != entry.drawn) {

@@ -102,7 +102,8 @@ impl MakeCard {
         };
         // Check the arguments first, so that invalid ones leave no key files behind.
         self.check(&api, &peer)?;
-        let (mut certificate, mut new) = (None, None);
+        let mut certificate = None;
+        let mut new = None;
         if self.is_certified() && !self.renew {
             certificate = HostCertificate::load(data, &api).map_err(Failure::Usage)?;
         }
@@ -115,13 +116,17 @@ impl MakeCard {
             }
             let made = HostCertificate::generate(&api, SystemClock.now());
             let made = made.map_err(|why| Failure::Usage(format!("--host: {why}")))?;
-            (certificate, new) = (Some(made.certificate.clone()), Some(made));
+            certificate = Some(made.certificate.clone());
+            new = Some(made);
         }
 
         let node_path = cards::node_key(data).unwrap_or_else(|| cards::unnumbered_key_path(data));
-        let key = |path| match is_member {
-            true => identity::read_key(path),
-            false => identity::ensure_key(path, &mut os_entropy),
+        let key = |path| {
+            if is_member {
+                identity::read_key(path)
+            } else {
+                identity::ensure_key(path, &mut os_entropy)
+            }
         };
         let admin_path = identity::admin_key_path(data);
         let text = self.issue(
@@ -208,7 +213,8 @@ impl MakeCard {
     /// This party's files with its new card, and the remaining steps.
     fn renewal(&self, signed: &SignedCard) -> Result<(MemberFiles, String), Failure> {
         let mut files = MemberFiles::read(&self.cluster)?;
-        let (cluster, ids) = (files.cluster()?, cards::local_ids(&self.data));
+        let cluster = files.cluster()?;
+        let ids = cards::local_ids(&self.data);
         let own = ids.first().and_then(|id| cluster.node(*id));
         let own = own
             .ok_or_else(|| at(&self.cluster)(format!("doesn't list the node of {}", self.data.display())))?;

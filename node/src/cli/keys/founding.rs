@@ -67,7 +67,8 @@ impl MakeGenesis {
         let seconds = self
             .epoch_seconds
             .or(self.epoch_minutes.map(|minutes| minutes * 60));
-        let (data, epoch_ms) = (&self.place.data, seconds.unwrap_or(EPOCH_SECONDS) * 1000);
+        let data = &self.place.data;
+        let epoch_ms = seconds.unwrap_or(EPOCH_SECONDS) * 1000;
         let genesis = founders.genesis(epoch_ms, rules).keeping_log(!self.no_log);
         let file = self.cluster_file();
         let text = founders.cluster_file(epoch_ms);
@@ -92,9 +93,10 @@ impl MakeGenesis {
         }
         let own = own_node(data, &founders)?;
 
-        let mut files = match file.exists() {
-            true => MemberFiles::read(&file)?,
-            false => MemberFiles::new(&file, text),
+        let mut files = if file.exists() {
+            MemberFiles::read(&file)?
+        } else {
+            MemberFiles::new(&file, text)
         };
         let mut listening = None;
         for (id, card) in founders.iter() {

@@ -229,9 +229,10 @@ impl NewKey {
         };
         let file = std::path::Path::new(".").join(file);
         let public = identity::public(&identity::ensure_key(&file, &mut os_entropy)?);
-        match json {
-            true => client::print(&jwk(None, &public), true)?,
-            false => outln!("{}", key_x(&public)),
+        if json {
+            client::print(&jwk(None, &public), true)?;
+        } else {
+            outln!("{}", key_x(&public));
         }
         Ok(())
     }

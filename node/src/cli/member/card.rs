@@ -206,7 +206,8 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
     let is_registered = member.is_some_and(|member| member.peer.as_ref() == Some(&card.peer));
     let seems_unmoved = member.is_some_and(|member| member.peer.is_none())
         && listed.node(id).is_some_and(|node| node.peer == card.peer);
-    let (is_admin, mut responses) = (is_admin(client, &data).await?, Vec::new());
+    let is_admin = is_admin(client, &data).await?;
+    let mut responses = Vec::new();
     if !is_admin && !is_registered && !seems_unmoved {
         return Err(Failure::Refused(format!(
             "{} is not an admin's key, so this command only updates your files; repeat it once the admins have added node {id}",
@@ -214,7 +215,8 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
         )));
     }
     if is_admin && !is_registered {
-        let (key, peer) = (card.node_key, Some(card.peer.clone()));
+        let key = card.node_key;
+        let peer = Some(card.peer.clone());
         responses.push(admin::submit(client, &data, Action::RegisterNode { node: id, key, peer }).await?);
     }
     files.write()?;

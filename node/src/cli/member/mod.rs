@@ -196,14 +196,16 @@ impl Member {
             Action::Add { id, peer, key, .. } => {
                 let key = parse_key_x(&key.unwrap_or_default())
                     .map_err(|error| Failure::Usage(format!("--key: {error}")))?;
-                let done = match Membership::Voter.reached(&leader::wait(&client).await?.status, id) {
-                    true => MOVED,
-                    false => "is a learner; start it, then promote it",
+                let done = if Membership::Voter.reached(&leader::wait(&client).await?.status, id) {
+                    MOVED
+                } else {
+                    "is a learner; start it, then promote it"
                 };
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, done)
             }
             Action::Address { id, peer } => {
-                let (key, peer) = (registered_key(&client, id).await?, Some(peer));
+                let key = registered_key(&client, id).await?;
+                let peer = Some(peer);
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, MOVED)
             }
             Action::Promote { id } => (id, ledger::Action::PromoteNode { node: id }, "is a voter"),
@@ -281,7 +283,8 @@ impl Member {
 
 /// This party's files without a node, if that came from a card. Its own node stays, which couldn't start otherwise.
 fn files_without(options: &admin::AdminOptions, id: u64) -> Result<Option<MemberFiles>, Failure> {
-    let (path, data) = (options.cluster_file(), options.data());
+    let path = options.cluster_file();
+    let data = options.data();
     let is_joint = identity::load_genesis(&data).is_ok_and(|genesis| genesis.is_joint());
     if !is_joint || !path.exists() || cards::local_ids(&data).contains(&id) {
         return Ok(None);
@@ -368,7 +371,8 @@ enum Membership {
 
 impl Membership {
     fn reached(self, status: &Status, id: u64) -> bool {
-        let (is_voter, is_learner) = (status.voters.contains(&id), status.learners.contains(&id));
+        let is_voter = status.voters.contains(&id);
+        let is_learner = status.learners.contains(&id);
         match self {
             Self::Member => is_voter || is_learner,
             Self::Voter => is_voter,
@@ -476,7 +480,8 @@ async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
 pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let (poll, notice) = (Poll::new(PAUSE, PATIENCE), WaitNotice::new());
+    let poll = Poll::new(PAUSE, PATIENCE);
+    let notice = WaitNotice::new();
     loop {
         let leader::View { position, now, .. } = find(client, id).await?;
         let mut nonce = [0; 16];
@@ -505,7 +510,8 @@ pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask
 
 /// Waits until Raft's membership reflects the change.
 async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Failure> {
-    let (poll, notice) = (Poll::new(PAUSE, PATIENCE), WaitNotice::new());
+    let poll = Poll::new(PAUSE, PATIENCE);
+    let notice = WaitNotice::new();
     loop {
         // Until the change is committed, stopping a node may still stop the cluster. A node without a log knows no members at all.
         if let Ok(leader::View { status, .. }) = leader::best_view(client).await

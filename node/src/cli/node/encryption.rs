@@ -96,7 +96,8 @@ fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
 
 /// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy may terminate TLS.
 fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
-    let (id, (https, authority)) = (member.id, split_scheme(&member.api));
+    let id = member.id;
+    let (https, authority) = split_scheme(&member.api);
     match (https, serves_https) {
         _ if authority != member.bind_api => Ok(()),
         (true, false) => Err(format!(

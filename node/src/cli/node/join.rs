@@ -54,9 +54,10 @@ fn cluster_path(place: &ClusterPaths) -> &Path {
 impl Join {
     /// The files that joining writes; none without `--join`.
     pub(super) fn written_paths(&self, place: &ClusterPaths) -> Vec<PathBuf> {
-        match self.cards.is_empty() {
-            true => Vec::new(),
-            false => [vec![place.data.clone()], member_files::paths(cluster_path(place))].concat(),
+        if self.cards.is_empty() {
+            Vec::new()
+        } else {
+            [vec![place.data.clone()], member_files::paths(cluster_path(place))].concat()
         }
     }
 
@@ -203,7 +204,8 @@ async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
 /// The genesis with this fingerprint, from any node that has it.
 async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<Genesis, Failure> {
     let client = connect(cards).await?;
-    let (mut differs, mut errors) = (false, Vec::new());
+    let mut differs = false;
+    let mut errors = Vec::new();
     for response in client.fetch_local_all(&cluster::Genesis::new()).await? {
         let parse = |genesis| identity::parse_genesis(&json!(genesis).to_string());
         match response.map_err(|error| error.to_string()).and_then(parse) {
@@ -218,11 +220,15 @@ async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<G
         }
     }
     // The nodes' own fingerprint isn't shown, because copying it from here would defeat the check.
-    Err(match differs {
-        true => Failure::Refused(
+    Err(if differs {
+        Failure::Refused(
             "the nodes of these cards belong to a cluster with another fingerprint; check --fingerprint and the cards with a member".to_owned(),
-        ),
-        false => Failure::Unavailable(format!("no node sent its genesis: {}", text::printable(&errors.join("; ")))),
+        )
+    } else {
+        Failure::Unavailable(format!(
+            "no node sent its genesis: {}",
+            text::printable(&errors.join("; "))
+        ))
     })
 }
 
@@ -250,11 +256,12 @@ async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<St
     )
     .await;
     let statuses = Vec::from_iter(confirmed.into_iter().flatten().map(|view| view.status));
-    match statuses.is_empty() {
-        true => Err(Failure::Unavailable(
+    if statuses.is_empty() {
+        Err(Failure::Unavailable(
             "no founder's node among these cards has a leader; check that its node runs and is still a member, and try again".to_owned(),
-        )),
-        false => Ok(statuses),
+        ))
+    } else {
+        Ok(statuses)
     }
 }
 
@@ -266,18 +273,16 @@ fn identify<'a>(
 ) -> Result<BTreeMap<NodeId, &'a SignedCard>, Failure> {
     let mut members = BTreeMap::new();
     for (path, signed) in others.iter().chain([own]) {
-        let (card, key) = (&signed.card, key_x(&signed.card.node_key));
+        let card = &signed.card;
+        let key = key_x(&signed.card.node_key);
         let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
         let Some(member) = status.members.iter().flatten().find(|member| member.key == key) else {
-            return Err(refuse(match *signed == own.1 {
-                true => {
-                    "your node is not a member. A majority of the admins must first run `gridseal member add` with this card. A node that \
+            return Err(refuse(if *signed == own.1 {
+                "your node is not a member. A majority of the admins must first run `gridseal member add` with this card. A node that \
                      was removed needs a new card from a new directory"
-                }
-                false => {
-                    "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
+            } else {
+                "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
                      its party's current one"
-                }
             }));
         };
         if let Some(peer) = member.peer.as_ref().filter(|peer| **peer != card.peer) {
@@ -307,9 +312,10 @@ fn files(
     status: &Status,
     members: &BTreeMap<NodeId, &SignedCard>,
 ) -> Result<MemberFiles, Failure> {
-    let mut files = match path.exists() {
-        true => MemberFiles::read(path)?,
-        false => MemberFiles::new(path, cluster_file_head(genesis.epoch_ms)),
+    let mut files = if path.exists() {
+        MemberFiles::read(path)?
+    } else {
+        MemberFiles::new(path, cluster_file_head(genesis.epoch_ms))
     };
     for (id, signed) in members {
         if path.exists() && files.has_newer_card(*id, signed)? {

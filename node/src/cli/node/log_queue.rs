@@ -72,9 +72,10 @@ impl LogQueue {
 impl Write for &LogQueue {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let mut state = self.state.lock();
-        match state.waiting.len() < MAX_BYTES {
-            true => state.waiting.extend_from_slice(line),
-            false => state.dropped += 1,
+        if state.waiting.len() < MAX_BYTES {
+            state.waiting.extend_from_slice(line);
+        } else {
+            state.dropped += 1;
         }
         self.changed.notify_all();
         Ok(line.len())

@@ -227,9 +227,10 @@ impl Node {
         };
 
         let mut parent = None;
-        let mut parent_ends: BoxFuture<'static, ()> = match self.until_stdin_ends {
-            true => Box::pin(stdin_ended()),
-            false => Box::pin(std::future::pending()),
+        let mut parent_ends: BoxFuture<'static, ()> = if self.until_stdin_ends {
+            Box::pin(stdin_ended())
+        } else {
+            Box::pin(std::future::pending())
         };
         if self.breakable && development {
             let (known, suffered, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
@@ -259,8 +260,8 @@ impl Node {
         let listen = |kind| {
             signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
         };
-        let (mut interrupt, mut terminate) =
-            (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+        let mut interrupt = listen(SignalKind::interrupt())?;
+        let mut terminate = listen(SignalKind::terminate())?;
         let monitor = HostMonitor {
             directory: directory.clone(),
             members: MemberMonitor::new(file, &config.cluster),

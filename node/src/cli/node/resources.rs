@@ -14,7 +14,8 @@ pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus 
         free: space.f_bavail.saturating_mul(space.f_frsize),
         total: space.f_blocks.saturating_mul(space.f_frsize),
     });
-    let (memory, resident) = (platform::memory(), platform::rss(std::process::id()).unwrap_or(0));
+    let memory = platform::memory();
+    let resident = platform::rss(std::process::id()).unwrap_or(0);
     let check = |resource, capacity: Option<Capacity>, needed| {
         is_low(capacity?, needed, before == Some(resource)).then_some(resource)
     };

@@ -58,7 +58,8 @@ pub(super) struct Add {
 impl Add {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let session = Session::open(&self.options).await?;
-        let (calendar, given) = (&session.calendar, session.date()?);
+        let calendar = &session.calendar;
+        let given = session.date()?;
         let end = self.to.as_deref().map(|to| calendar.read("to", to)).transpose()?;
         let epochs = given.unwrap_or(calendar.next())..end.unwrap_or(u64::MAX);
         session.warn_of_distant_number("to", self.to.as_deref()).await?;
@@ -179,7 +180,8 @@ impl Add {
             .price(self.price)
             .delivery(&self.delivery)
             .priority(Priority::Number(worst.unwrap_or(0) + 1));
-        (request.energy_total, request.valid_until) = (self.total, self.to.is_some().then(|| epochs.end - 1));
+        request.energy_total = self.total;
+        request.valid_until = self.to.is_some().then(|| epochs.end - 1);
         let response = session.send_dated(request, contract::Add::valid_from).await?;
         let effect = self.effect(session, energy, epochs.end);
         if !session.report_waiting(&response, session.date()?, &effect).await {
@@ -197,8 +199,10 @@ impl Add {
             .price(self.price)
             .delivery(&self.delivery)
             .priority(Priority::Last);
-        (request.energy_total, request.valid_until) = (self.total, self.to.is_some().then(|| epochs.end - 1));
-        (request.valid_from, request.notice) = (session.date()?, self.notice);
+        request.energy_total = self.total;
+        request.valid_until = self.to.is_some().then(|| epochs.end - 1);
+        request.valid_from = session.date()?;
+        request.notice = self.notice;
         let written: WrittenContract = session.send(&request).await?.parse(contract::Propose::NAME)?;
         let from = request.valid_from.map_or_else(
             || "the epoch after its approval".to_owned(),
@@ -237,8 +241,11 @@ impl Add {
         start: Option<u64>,
         end: u64,
     ) -> Result<(), Failure> {
-        let (fields, offer, id) = (&ppa.current.fields, ppa.current.offer.as_ref(), quoted(ppa.id()));
-        let (lifetime, calendar) = (ppa.lifetime(), &session.calendar);
+        let fields = &ppa.current.fields;
+        let offer = ppa.current.offer.as_ref();
+        let id = quoted(ppa.id());
+        let lifetime = ppa.lifetime();
+        let calendar = &session.calendar;
         let has_figures = |version: &Version| {
             (version.valid_from, version.price, version.energy) == (lifetime.start, self.price, energy)
         };
@@ -278,7 +285,8 @@ impl Add {
 
     fn effect(&self, session: &Session<'_>, energy: i64, end: u64) -> String {
         let [id, seller, buyer] = [&self.id, &self.seller, &self.buyer].map(|id| quoted(id));
-        let (energy, price) = (kwh(energy), cents(self.price));
+        let energy = kwh(energy);
+        let price = cents(self.price);
         let bound = if self.delivery == "firm" {
             "a firm"
         } else {

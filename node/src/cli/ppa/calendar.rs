@@ -71,9 +71,10 @@ impl Calendar {
 
     /// When an epoch begins.
     pub(super) fn show(&self, epoch: u64) -> String {
-        let format = match self.clock.epoch_ms.is_multiple_of(60_000) {
-            true => "%Y-%m-%d %H:%M %Z",
-            false => "%Y-%m-%d %H:%M:%S%.f %Z",
+        let format = if self.clock.epoch_ms.is_multiple_of(60_000) {
+            "%Y-%m-%d %H:%M %Z"
+        } else {
+            "%Y-%m-%d %H:%M:%S%.f %Z"
         };
         match self.start(epoch) {
             Some(time) => time

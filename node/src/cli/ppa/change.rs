@@ -50,7 +50,8 @@ impl Change {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let session = Session::open(&self.options).await?;
         let ppa = session.existing(&self.id).await?;
-        let (calendar, lifetime) = (&session.calendar, ppa.lifetime());
+        let calendar = &session.calendar;
+        let lifetime = ppa.lifetime();
         let given = session.date_in(&ppa)?.map(|given| given.max(lifetime.start));
         let first = given.unwrap_or(calendar.next().max(lifetime.start));
         check_changeable(&session, &ppa, first)?;
@@ -218,7 +219,8 @@ fn both(price: Option<String>, energy: Option<String>) -> String {
 }
 
 fn check_changeable(session: &Session<'_>, ppa: &Ppa, first: u64) -> Result<(), Failure> {
-    let (id, lifetime) = (quoted(ppa.id()), ppa.lifetime());
+    let id = quoted(ppa.id());
+    let lifetime = ppa.lifetime();
     Err(Failure::Refused(if lifetime.is_empty() {
         format!("{id} was ended before it began; add a PPA under a new id")
     } else if first >= lifetime.end {

@@ -32,8 +32,10 @@ impl End {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let session = Session::open(&self.options).await?;
         let ppa = session.existing(&self.id).await?;
-        let (calendar, given) = (&session.calendar, session.date_in(&ppa)?);
-        let (id, lifetime) = (quoted(ppa.id()), ppa.lifetime());
+        let calendar = &session.calendar;
+        let given = session.date_in(&ppa)?;
+        let id = quoted(ppa.id());
+        let lifetime = ppa.lifetime();
         let offer = ppa
             .current
             .offer

@@ -210,10 +210,8 @@ fn limit(ppa: &Ppa, version: &Version) -> String {
 /// Prints the coming changes of a seller's PPAs that the table doesn't show.
 fn announce(sales: &[&Ppa], calendar: &Calendar) {
     for epoch in later_orders(sales, calendar.current()) {
-        let (seller, order) = (
-            quoted(sales[0].roles()[0]),
-            names(ranked(sales, epoch).into_iter().map(Ppa::id)),
-        );
+        let seller = quoted(sales[0].roles()[0]);
+        let order = names(ranked(sales, epoch).into_iter().map(Ppa::id));
         say(&format!(
             "From {}, {seller} serves in this order: {order}.",
             calendar.show(epoch)
@@ -237,7 +235,9 @@ fn announce(sales: &[&Ppa], calendar: &Calendar) {
 }
 
 fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
-    let (fields, now, [seller, buyer]) = (&ppa.current.fields, calendar.current(), ppa.roles());
+    let fields = &ppa.current.fields;
+    let now = calendar.current();
+    let [seller, buyer] = ppa.roles();
     let cap = fields.energy_total.map(|total| format!(" of {}", kwh(total)));
     let delivered = kwh(fields.balanced.0) + &cap.unwrap_or_default();
     // An undated proposal begins only with its confirmation.
@@ -246,7 +246,8 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
         .iter()
         .find(|dated| dated.status != "proposed")
         .map_or(0, |dated| dated.valid_from);
-    let (mut rows, mut end) = (Vec::new(), ppa.lifetime().end);
+    let mut rows = Vec::new();
+    let mut end = ppa.lifetime().end;
     for version in ppa.versions.iter().rev() {
         let start = version.valid_from.max(confirmed);
         let dated = ppa
@@ -260,9 +261,12 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
             "active" if now < start => "upcoming",
             status => status,
         };
-        let [from, until] = [start, end].map(|epoch| match start < end && (1..u64::MAX).contains(&epoch) {
-            true => calendar.show(epoch),
-            false => "-".to_owned(),
+        let [from, until] = [start, end].map(|epoch| {
+            if start < end && (1..u64::MAX).contains(&epoch) {
+                calendar.show(epoch)
+            } else {
+                "-".to_owned()
+            }
         });
         let once = |cell| if version.id == fields.id { cell } else { "" };
         let priority = ppa.priority_in(now).to_string();

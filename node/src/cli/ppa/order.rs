@@ -38,7 +38,9 @@ pub(super) struct Order {
 impl Order {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let session = Session::open(&self.options).await?;
-        let (calendar, given, seller) = (&session.calendar, session.date()?, quoted(&self.seller));
+        let calendar = &session.calendar;
+        let given = session.date()?;
+        let seller = quoted(&self.seller);
         let first = given.unwrap_or(calendar.next());
         session.refuse_community(&self.seller).await?;
         let all = ppas::of(&session.client, Some(&self.seller)).await?;
@@ -134,7 +136,8 @@ impl Order {
         for id in &self.ids {
             let place_in = |ppas: &[&Ppa]| ppas.iter().position(|ppa| ppa.has_version(id));
             let Some(place) = place_in(&rest) else {
-                let (id, seller) = (quoted(id), quoted(&self.seller));
+                let id = quoted(id);
+                let seller = quoted(&self.seller);
                 return Err(Failure::Refused(match (place_in(&wanted), place_in(foreign)) {
                     (Some(_), _) => format!("{id} is named twice"),
                     (_, Some(_)) => format!("{seller} can't move {id}, because its buyer owns it"),
@@ -223,7 +226,8 @@ pub(super) fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2
 /// Describes a sale that would change places with another seller's PPA of its buyer, since priorities count across sellers.
 async fn changed_rank(session: &Session<'_>, wanted: &[&Ppa], first: u64) -> Result<Option<String>, Failure> {
     for (sale, priority) in wanted.iter().zip(1i64..) {
-        let ([seller, buyer], lifetime) = (sale.roles(), sale.lifetime());
+        let [seller, buyer] = sale.roles();
+        let lifetime = sale.lifetime();
         let epochs = first.max(lifetime.start)..lifetime.end;
         let competes = |ppa: &Ppa| ppa.current.fields.delivery != "firm" && ppa.overlaps(&epochs);
         let stays = changes(&[sale], first)

@@ -156,9 +156,10 @@ impl<'a> Session<'a> {
 
     /// Like [`Session::date`], and `start` is this PPA's first epoch.
     pub(super) fn date_in(&self, ppa: &Ppa) -> Result<Option<u64>, Failure> {
-        match self.is_from_start() {
-            true => Ok(Some(ppa.lifetime().start)),
-            false => self.date(),
+        if self.is_from_start() {
+            Ok(Some(ppa.lifetime().start))
+        } else {
+            self.date()
         }
     }
 
@@ -168,11 +169,12 @@ impl<'a> Session<'a> {
 
     /// Refuses for this reason, unless `--force` is given.
     pub(super) fn require_force(&self, reason: &str) -> Result<(), Failure> {
-        match self.options.force {
-            true => Ok(()),
-            false => Err(Failure::Refused(format!(
+        if self.options.force {
+            Ok(())
+        } else {
+            Err(Failure::Refused(format!(
                 "{reason}. To do it anyway, add --force"
-            ))),
+            )))
         }
     }
 

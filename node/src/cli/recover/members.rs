@@ -66,9 +66,10 @@ pub(super) fn plan(
 ) -> Result<Vec<PlannedVoter>, Failure> {
     let data = &command.place.data;
     let listed = |node: &NodeId| cluster.node(*node).is_some();
-    let nodes: BTreeSet<NodeId> = match command.nodes.is_empty() {
-        true => ledger.members().voters.iter().copied().filter(listed).collect(),
-        false => command.nodes.iter().copied().collect(),
+    let nodes: BTreeSet<NodeId> = if command.nodes.is_empty() {
+        ledger.members().voters.iter().copied().filter(listed).collect()
+    } else {
+        command.nodes.iter().copied().collect()
     };
     if nodes.is_empty() {
         let message = format!(

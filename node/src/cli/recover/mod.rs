@@ -123,7 +123,8 @@ impl Recover {
         // Another recovery may have held the locks until a moment ago.
         check_finished(&self.place, &genesis)?;
         let (path, image) = source::open(from, &genesis).await?;
-        let (survivor, last) = (image.owner().node, image.last());
+        let survivor = image.owner().node;
+        let last = image.last();
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         let source = Source::load_knowing(image, &genesis, current.clone())
             .await
@@ -158,9 +159,10 @@ impl Recover {
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
         warnings.extend(other_nodes);
         outln!("{}", plan::describe(&path, &source, &members, &warnings));
-        self.confirm(match access.threshold() > 1 && signed.is_none() {
-            true => "Ask the other admins to sign this recovery?",
-            false => "Start the new generation? This can't be undone.",
+        self.confirm(if access.threshold() > 1 && signed.is_none() {
+            "Ask the other admins to sign this recovery?"
+        } else {
+            "Start the new generation? This can't be undone."
         })?;
 
         for member in members
@@ -334,9 +336,10 @@ impl Recover {
         }
         errln!("\n{question} Type yes:");
         let mut answer = String::new();
-        match io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
-            true => Ok(()),
-            false => Err(Failure::Refused("nothing was changed".to_owned())),
+        if io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
+            Ok(())
+        } else {
+            Err(Failure::Refused("nothing was changed".to_owned()))
         }
     }
 
@@ -378,9 +381,10 @@ impl Recover {
             );
         }
         let options = cluster_file::options(&self.place);
-        let up = match genesis.development {
-            true => format!("`gridseal up{options}`, or "),
-            false => String::new(),
+        let up = if genesis.development {
+            format!("`gridseal up{options}`, or ")
+        } else {
+            String::new()
         };
         lines.push(as_called(&format!(
             "Start the nodes ({up}`gridseal node --id N{options}` on each machine), then take a new backup."

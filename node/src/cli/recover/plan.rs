@@ -19,7 +19,8 @@ pub(super) fn describe(
     members: &[PlannedVoter],
     warnings: &[String],
 ) -> String {
-    let (ledger, cut) = (source.ledger(), source.cut());
+    let ledger = source.ledger();
+    let cut = source.cut();
     let mut lines = vec![
         format!(
             "Source: {}, generation {} of cluster {}.",

@@ -41,9 +41,10 @@ impl Request {
         if request.recovery.cluster != genesis.cluster() {
             return Err(at(path)("it belongs to another cluster than genesis.json"));
         }
-        match request.recovery.is_signed() {
-            true => Ok(request),
-            false => Err(at(path)("it was changed after the admin signed it")),
+        if request.recovery.is_signed() {
+            Ok(request)
+        } else {
+            Err(at(path)("it was changed after the admin signed it"))
         }
     }
 

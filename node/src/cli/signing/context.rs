@@ -84,7 +84,8 @@ impl Calendar {
     }
 
     fn sums(self, meter: &PendingValues) -> String {
-        let (old, new) = (meter.old, meter.new);
+        let old = meter.old;
+        let new = meter.new;
         let [drawn, fed_in] = [[old.drawn, new.drawn], [old.fed_in, new.fed_in]].map(|sums| {
             let [old, new] = sums.map(|sum| thousands(sum.into()));
             format!("old {old} Wh, new {new} Wh")

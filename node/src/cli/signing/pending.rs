@@ -96,12 +96,13 @@ impl Pending {
             &calendar.offer_notes(&proposal.offer),
             calendar,
         );
-        match proposal.offer.lapsed {
-            true => say("  It has lapsed. Propose it again under a new id."),
-            false => say(&format!(
+        if proposal.offer.lapsed {
+            say("  It has lapsed. Propose it again under a new id.");
+        } else {
+            say(&format!(
                 "  It waits for the operator of {}.",
                 quoted_id(&proposal.offer.offered_to)
-            )),
+            ));
         }
         let cancel = format!("call contract.cancel {}", quoted(&format!("contractId={id}")));
         if self.signed {
@@ -137,9 +138,10 @@ impl Pending {
             missing_in_words(&json!(shown.missing)),
             expires.unwrap_or_default().strftime("%Y-%m-%d %H:%M UTC")
         ));
-        match self.signed {
-            true => show_command("withdraw", &format!("call access.withdraw digest={digest}")),
-            false => show_command("approve", &format!("approve {digest}")),
+        if self.signed {
+            show_command("withdraw", &format!("call access.withdraw digest={digest}"));
+        } else {
+            show_command("approve", &format!("approve {digest}"));
         }
         Ok(())
     }

@@ -89,9 +89,10 @@ pub(in crate::cli) fn action(encoded: &str, digest: Digest) -> Result<Action, Fa
             "the pending action {digest} can't be decoded ({error}); nothing was signed. It may need a newer gridseal"
         ))
     })?;
-    match action.digest() == digest {
-        true => Ok(action),
-        false => Err(mismatch(&format!("the bytes of the pending action {digest}"))),
+    if action.digest() == digest {
+        Ok(action)
+    } else {
+        Err(mismatch(&format!("the bytes of the pending action {digest}")))
     }
 }
 

@@ -29,7 +29,8 @@ const COLUMNS: [(&str, bool); 13] = [
 /// Formats the rows in tables of at most [`WIDTH`] columns, each of which begins with the nodes' ids. Only a single cell can exceed that.
 pub(super) fn render(rows: &[Vec<String>]) -> String {
     let fits = |text: String| text.lines().all(|line| line.chars().count() <= WIDTH);
-    let (mut tables, mut columns) = (Vec::new(), vec![0]);
+    let mut tables = Vec::new();
+    let mut columns = vec![0];
     for column in 1..COLUMNS.len() {
         columns.push(column);
         if columns.len() > 2 && !fits(part(rows, &columns)) {
@@ -100,14 +101,16 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
 
 /// Summarizes the work of a node's actors.
 fn actors(actors: Actors) -> String {
-    let (seals, clearings) = (actors.seals, actors.clearings);
+    let seals = actors.seals;
+    let clearings = actors.clearings;
     let count = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
     let result = match actors.mismatch_at {
         Some(index) => format!(", MISMATCH at {index}"),
         None if (seals, clearings) == (0, 0) => String::new(),
         None => ", matched".to_owned(),
     };
-    let (seals, clearings) = (count(seals, "seal"), count(clearings, "clearing"));
+    let seals = count(seals, "seal");
+    let clearings = count(clearings, "clearing");
     format!("{seals}, {clearings}, lag {}{result}", actors.lag)
 }
 

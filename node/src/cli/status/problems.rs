@@ -145,7 +145,8 @@ fn refusing_values(status: &Status) -> Option<Problem> {
 
 fn key(status: &Status, reference: &Status) -> Option<Problem> {
     let key = status.key.as_ref()?;
-    let (node, held) = (status.node, key.x.as_str());
+    let node = status.node;
+    let held = key.x.as_str();
     let Some(registered) = reference.member(node) else {
         let remedy = format!("run `gridseal member add --id {node} --peer HOST:PORT --key {held}`");
         return Some(Problem::new(node, Failure::Refused, "is not a member", &remedy));

@@ -64,7 +64,8 @@ impl Command {
         }
         let out = self.out.unwrap_or_else(|| file.with_file_name("results"));
         let mut supplied = study::Supplied::default();
-        (supplied.strict, supplied.no_guess) = (self.strict, self.no_guess);
+        supplied.strict = self.strict;
+        supplied.no_guess = self.no_guess;
         let study = compare(&file, &out, &supplied)?;
         self.certify.run(&study, &out).await
     }
@@ -74,7 +75,8 @@ impl Command {
 const QUIET: Duration = Duration::from_secs(2);
 
 fn simulate(file: &Path, supplied: &study::Supplied) -> Result<Study, study::Error> {
-    let (start, mut progress) = (Instant::now(), None::<Progress>);
+    let start = Instant::now();
+    let mut progress = None::<Progress>;
     let study = study::Source::read(file)?.prepare(supplied)?.run(|done, total| {
         match &progress {
             Some(progress) => progress.add(1),
@@ -125,7 +127,8 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
     // Unserved energy lowers a bill, so it is shown beside the saving.
     let cut_columns = if assessment.has_lines() { 3 } else { 0 };
     let row = |(place, (variant, outcome)): (usize, &(study::Variant, study::Outcome))| {
-        let (all, figures) = (sum(&outcome.accounts), assessment.total(place));
+        let all = sum(&outcome.accounts);
+        let figures = assessment.total(place);
         let mut row = vec![
             text::printable(&variant.name).into_owned(),
             money(all.bill),
@@ -166,9 +169,10 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
 /// Writes the example's files, and fails if one of them exists.
 fn example(folder: &Path) -> Result<(), Failure> {
     let failed = |path: &Path, error: &std::io::Error| Failure::Usage(format!("{}: {error}", path.display()));
-    let (files, what) = match folder.file_name().is_some_and(|name| name == "island") {
-        true => (study::ISLAND_EXAMPLE, "a village of eight houses without a grid"),
-        false => (study::EXAMPLE, "a street of twenty houses"),
+    let (files, what) = if folder.file_name().is_some_and(|name| name == "island") {
+        (study::ISLAND_EXAMPLE, "a village of eight houses without a grid")
+    } else {
+        (study::EXAMPLE, "a street of twenty houses")
     };
     let paths = files.map(|(name, _)| folder.join(name));
     if let Some(there) = paths.iter().find(|path| path.exists()) {

@@ -87,7 +87,8 @@ pub(in crate::cli) async fn submit(
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
     let view = leader::wait(client).await?;
-    let (here, there) = (genesis.cluster(), view.status.cluster.0);
+    let here = genesis.cluster();
+    let there = view.status.cluster.0;
     if here != there {
         return Err(Failure::Usage(format!(
             "{} belongs to cluster {here}, but the nodes belong to {there}",

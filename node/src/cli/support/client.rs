@@ -119,9 +119,10 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     if let Some(why) = untrusted {
         return Err(Failure::Usage(why));
     }
-    let start = match nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
-        true => "Start it with `gridseal up` (and the same --data and --cluster, if any)",
-        false => "Start each node on its host, with `gridseal node` or as a service",
+    let start = if nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
+        "Start it with `gridseal up` (and the same --data and --cluster, if any)"
+    } else {
+        "Start each node on its host, with `gridseal node` or as a service"
     };
     Err(Failure::Unavailable(format!(
         "connection refused at {}: is the cluster up? {start}, or name another node with --node",

@@ -32,7 +32,8 @@ pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<Path
     let Some(path) = named.or(here.exists().then_some(here)) else {
         return Ok((Cluster::shipped(), None));
     };
-    let (cluster, tls) = (Cluster::read(path)?, Tls::read(path)?);
+    let cluster = Cluster::read(path)?;
+    let tls = Tls::read(path)?;
     HAS_READ_PRODUCTION.fetch_or(!cluster.development, Ordering::Relaxed);
     if let Some(ca) = tls.ca {
         trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;

@@ -76,7 +76,8 @@ pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(Path
             "this backup was interrupted, or is still being written; use another one",
         ));
     }
-    let (mut found, mut unusable) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut unusable = Vec::new();
     for disk in candidates(from) {
         check_not_split(&disk).await?;
         match read(&disk, genesis).await {
@@ -85,9 +86,10 @@ pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(Path
         }
     }
     let Some((_, disk, image)) = found.into_iter().rev().max_by_key(|(progress, ..)| *progress) else {
-        return Err(match unusable.is_empty() {
-            true => at(from)("has no node's data; name a backup or a surviving node's directory with --from"),
-            false => Failure::Usage(unusable.join("; ")),
+        return Err(if unusable.is_empty() {
+            at(from)("has no node's data; name a backup or a surviving node's directory with --from")
+        } else {
+            Failure::Usage(unusable.join("; "))
         });
     };
     for why in unusable {
@@ -145,13 +147,14 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
         );
     }
     let found = (image.committed(), image.last().map(|(_, index)| index));
-    match (Some(manifest.index), manifest.last_index) == found {
-        true => Ok(()),
-        false => Err(at(backup)(format!(
+    if (Some(manifest.index), manifest.last_index) == found {
+        Ok(())
+    } else {
+        Err(at(backup)(format!(
             "the backup is incomplete: it was written up to log entry {}, and can be read up to {}",
             manifest.index,
             found.0.unwrap_or(0)
-        ))),
+        )))
     }
 }
 
@@ -163,7 +166,8 @@ pub(in crate::cli) async fn newer_elsewhere(
     source: &Source,
     last: Option<(u64, u64)>,
 ) -> Vec<String> {
-    let (generation, cut) = (source.ledger().lineage().number(), source.cut());
+    let generation = source.ledger().lineage().number();
+    let cut = source.cut();
     let mut newer = Vec::new();
     for disk in disks.values() {
         if let Ok(((theirs, their_last, committed), _)) = read(disk, genesis).await
@@ -178,10 +182,11 @@ pub(in crate::cli) async fn newer_elsewhere(
     }
     for (node, status) in running {
         let committed = status.committed;
-        newer.push(match committed > cut {
-            true => format!("Node {node} is still running, and is newer: it has entry {committed}. To keep that, recover from its data."),
-            false => format!("Node {node} is still running; stop it."),
-        });
+        newer.push(if committed > cut {
+format!("Node {node} is still running, and is newer: it has entry {committed}. To keep that, recover from its data.")
+} else {
+format!("Node {node} is still running; stop it.")
+});
     }
     newer
 }

@@ -56,13 +56,15 @@ pub(in crate::cli) fn found(
 
 /// What can't be changed about a cluster that was just founded.
 pub(in crate::cli) fn notice(genesis: &Genesis) -> String {
-    let kind = match genesis.development {
-        true => "development cluster, which accepts unsigned calls from anybody who can reach it",
-        false => "production cluster, which accepts only signed calls",
+    let kind = if genesis.development {
+        "development cluster, which accepts unsigned calls from anybody who can reach it"
+    } else {
+        "production cluster, which accepts only signed calls"
     };
-    let log = match genesis.keeps_log() {
-        true => "keeps its whole log for audits",
-        false => "keeps no log for audits",
+    let log = if genesis.keeps_log() {
+        "keeps its whole log for audits"
+    } else {
+        "keeps no log for audits"
     };
     let import = if genesis.epoch_ms == EPOCH_SECONDS.unsigned_abs() * 1_000 {
         ""

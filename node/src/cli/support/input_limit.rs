@@ -35,9 +35,10 @@ impl InputLimit {
     }
 
     fn check_size(self, path: &Path, bytes: u64) -> Result<(), Failure> {
-        match bytes > self.bytes() {
-            true => Err(exceeded(path, &format!("{} MB", self.max_input_mb))),
-            false => Ok(()),
+        if bytes > self.bytes() {
+            Err(exceeded(path, &format!("{} MB", self.max_input_mb)))
+        } else {
+            Ok(())
         }
     }
 
@@ -110,10 +111,8 @@ impl InputLimit {
     }
 
     fn check_lines(self, path: &Path) -> Result<(), Failure> {
-        let (mut file, most) = (
-            BufReader::new(File::open(path).map_err(at(path))?),
-            self.bytes() / 16,
-        );
+        let mut file = BufReader::new(File::open(path).map_err(at(path))?);
+        let most = self.bytes() / 16;
         loop {
             match file.by_ref().take(most + 1).skip_until(b'\n').map_err(at(path))? as u64 {
                 0 => return Ok(()),
@@ -191,15 +190,27 @@ fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result
     if !text.trim_start().starts_with(['{', '[']) {
         return Ok(());
     }
-    let (mut documents, mut containers, mut values, mut depth, mut in_string) = (0, 0, 0, 0_u64, false);
+    let mut documents = 0;
+    let mut containers = 0;
+    let mut values = 0;
+    let mut depth = 0_u64;
+    let mut in_string = false;
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => in_string = !in_string,
             b'\\' => drop(bytes.next()),
             _ if in_string => continue,
-            b'{' | b'[' if depth == 0 => (documents, containers, values, depth) = (documents + 1, 1, 0, 1),
-            b'{' | b'[' => (containers, depth) = (containers + 1, depth + 1),
+            b'{' | b'[' if depth == 0 => {
+                documents += 1;
+                containers = 1;
+                values = 0;
+                depth = 1;
+            }
+            b'{' | b'[' => {
+                containers += 1;
+                depth += 1;
+            }
             b'}' | b']' => depth = depth.saturating_sub(1),
             b',' => values += 1,
             _ => continue,

@@ -144,7 +144,8 @@ pub(in crate::cli) async fn wait_briefly(client: &Client) -> Result<View, Failur
 
 /// Like [`wait_briefly`], with this time limit.
 pub(in crate::cli) async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
-    let (poll, notice) = (Poll::new(PAUSE, limit), WaitNotice::new());
+    let poll = Poll::new(PAUSE, limit);
+    let notice = WaitNotice::new();
     loop {
         let mut best = best_view(client).await;
         let why = match &mut best {

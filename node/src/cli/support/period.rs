@@ -74,7 +74,9 @@ impl PeriodOptions {
     /// The request for an asset's bill of this period.
     pub(in crate::cli) fn bill_request(&self, asset: &str) -> Bill {
         let mut request = Bill::new(asset).zone(&self.zone);
-        (request.month, request.from, request.to) = (self.month.clone(), self.from.clone(), self.to.clone());
+        request.month = self.month.clone();
+        request.from = self.from.clone();
+        request.to = self.to.clone();
         request
     }
 }

@@ -125,9 +125,10 @@ impl Up {
         if self.place.cluster.is_none() {
             node_count::warn_of_unused_options(file.as_deref(), data);
         }
-        let (cluster, file) = match self.market {
-            true => market::with_short_epochs(cluster, file, data)?,
-            false => (cluster, file),
+        let (cluster, file) = if self.market {
+            market::with_short_epochs(cluster, file, data)?
+        } else {
+            (cluster, file)
         };
         outln!("Cluster file: {}. Data: {}.", cluster.source, data.display());
         let genesis = self
@@ -221,9 +222,10 @@ impl Up {
         if self.live {
             live.check_before_demo(self.demo).await?;
         }
-        let street = match self.market {
-            true => Some(StreetMarket::open(&client, cluster).await?),
-            false => None,
+        let street = if self.market {
+            Some(StreetMarket::open(&client, cluster).await?)
+        } else {
+            None
         };
 
         let shown = match self.demonstrate(ready, kept_epochs).await {
@@ -438,11 +440,12 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
         ] {
             let taken = |error: std::io::Error| {
                 let id = node.id;
-                let mend = match cluster.is_shipped() {
-                    true => format!(
+                let mend = if cluster.is_shipped() {
+                    format!(
                         "Otherwise write a cluster file, `gridseal up --print-cluster > cluster.toml`, and change node {id}'s {field} there"
-                    ),
-                    false => format!("Otherwise change node {id}'s {field} in {}", cluster.source),
+                    )
+                } else {
+                    format!("Otherwise change node {id}'s {field} in {}", cluster.source)
                 };
                 Failure::Usage(format!(
                     "{address}, the {what} of node {id}: {error}; is another cluster up? {mend}"

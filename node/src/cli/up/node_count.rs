@@ -56,7 +56,8 @@ pub(super) fn with_count(
 
 /// Warns if `file` is the copy in `data`, and the options of `./cluster.toml` differ from it.
 pub(super) fn warn_of_unused_options(file: Option<&Path>, data: &Path) {
-    let (original, copy) = (Path::new(cluster_file::HERE), cluster_file::in_data(data));
+    let original = Path::new(cluster_file::HERE);
+    let copy = cluster_file::in_data(data);
     // The files are parsed, because one may state a default that the other omits.
     let options = |path: &Path| {
         let text = std::fs::read_to_string(path).ok()?;

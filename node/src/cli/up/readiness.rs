@@ -57,7 +57,8 @@ async fn readiness(
     ids: &[u64],
     waiting: &WaitNotice,
 ) -> Result<(Vec<usize>, Option<Failure>), Failure> {
-    let (started, poll) = (Instant::now(), Poll::new(PAUSE, READY));
+    let started = Instant::now();
+    let poll = Poll::new(PAUSE, READY);
     let mut members = Vec::new();
     let mut late = None;
     for node in 0..client.len() {

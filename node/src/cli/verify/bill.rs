@@ -134,9 +134,10 @@ pub(super) fn check(
     };
     if proof.has_fills() || proof.corrected().is_some_and(Proof::has_fills) {
         words += "\nThe market trades are those of auctions that the nodes signed. The imbalance was computed again from them and the seals.\n";
-        words += match bill.is_confirmed() {
-            true => "The nodes confirmed that no auction is left out.",
-            false => "Not proved: that no auction is left out.",
+        words += if bill.is_confirmed() {
+            "The nodes confirmed that no auction is left out."
+        } else {
+            "Not proved: that no auction is left out."
         };
     }
     words += &format!("\nThe bill shows the ledger as of block {}.", proof.as_of);

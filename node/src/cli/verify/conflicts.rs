@@ -39,9 +39,10 @@ fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
                     format!("come from two different recoveries of generation {number}")
                 }
             };
-            let who = match signers.is_empty() {
-                true => "No node".to_owned(),
-                false => nodes(signers),
+            let who = if signers.is_empty() {
+                "No node".to_owned()
+            } else {
+                nodes(signers)
             };
             format!(
                 "CONTRADICTION: {} and {} {what}. {who} signed both. The cluster's history has forked, so neither is final.",

@@ -49,7 +49,9 @@ pub(super) fn check(
     genesis: &Genesis,
     is_strict: bool,
 ) -> Result<String, Failure> {
-    let (mut verified, mut documents, mut held) = (Verified::new(), Vec::new(), 0);
+    let mut verified = Verified::new();
+    let mut documents = Vec::new();
+    let mut held = 0;
     for (position, file) in files.iter().enumerate() {
         let text = read(position, held)?;
         if !is_proof(&text) {
@@ -121,9 +123,10 @@ fn check_table(table: &str, verified: &Verified) -> Result<(), &'static str> {
         invoice::csv(&invoices, false),
         invoice::lines_csv(&invoices, false),
     ];
-    match tables.iter().any(|right| right.lines().eq(table.lines())) {
-        true => Ok(()),
-        false => Err("it is not the table of these invoices: it was changed, or made from another run"),
+    if tables.iter().any(|right| right.lines().eq(table.lines())) {
+        Ok(())
+    } else {
+        Err("it is not the table of these invoices: it was changed, or made from another run")
     }
 }
 

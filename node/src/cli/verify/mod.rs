@@ -276,10 +276,11 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
 pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
     serde_json::from_str(text).map_err(|error| {
         let message = format!("not a proof as returned by balancing.proof: {error}");
-        match error.is_data() {
-            true => Failure::Refused(message),
+        if error.is_data() {
+            Failure::Refused(message)
+        } else {
             // A syntax error suggests that the user named the wrong file, or an empty one.
-            false => Failure::Usage(message),
+            Failure::Usage(message)
         }
     })
 }
@@ -287,7 +288,9 @@ pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
 /// Splits a text into its JSON values, each with the number of its first line. From the first text that is not an
 /// object or array, the rest becomes one last item.
 fn split(text: &str) -> Vec<(usize, &str)> {
-    let (mut items, mut line, mut rest) = (Vec::new(), 1, text);
+    let mut items = Vec::new();
+    let mut line = 1;
+    let mut rest = text;
     loop {
         let value = rest.trim_start();
         if value.is_empty() && !items.is_empty() {
@@ -310,7 +313,9 @@ fn split(text: &str) -> Vec<(usize, &str)> {
 /// # Errors
 /// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
 fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String, Failure> {
-    let (mut assets, mut epochs, mut history) = (BTreeSet::new(), BTreeSet::new(), History::default());
+    let mut assets = BTreeSet::new();
+    let mut epochs = BTreeSet::new();
+    let mut history = History::default();
     let mut any_endorsed = false;
     for (place, text) in proofs {
         let (proof, verified) = verify_one(text, trusted).map_err(|failure| match failure {
@@ -357,7 +362,8 @@ fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Fa
 
 /// The verdict in words: what is proved, by whom, and what is not.
 fn words(proof: &Proof, verified: &Verified) -> String {
-    let (verdict, lineage) = (&verified.verdict, &verified.lineage);
+    let verdict = &verified.verdict;
+    let lineage = &verified.lineage;
     let keys = trust::whose_keys(verified.is_endorsed);
     let seal = &proof.seal;
     let contracts = &seal.contracts;

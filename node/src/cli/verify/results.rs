@@ -60,11 +60,10 @@ pub(super) fn check(
             "Not proved: who signed. Anyone can make certificates with keys of their own; give the cluster's with --genesis or --keys.",
         ),
     };
-    let scope = match is_whole {
-        true => "equal those in members.csv",
-        false => {
-            "equal those in certified_bills.csv. The rest of the study is unchanged since certification, but not recomputed"
-        }
+    let scope = if is_whole {
+        "equal those in members.csv"
+    } else {
+        "equal those in certified_bills.csv. The rest of the study is unchanged since certification, but not recomputed"
     };
     let lines = [
         format!("{verdict}."),
@@ -103,17 +102,19 @@ fn check_uncertified(
         ));
     }
     // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
-    match has_keys {
-        true => Err(Failure::Refused(lines.join("\n"))),
-        false => Ok(lines.join("\n")),
+    if has_keys {
+        Err(Failure::Refused(lines.join("\n")))
+    } else {
+        Ok(lines.join("\n"))
     }
 }
 
 fn inputs_line(results: &Results, found: InputsFound) -> String {
     let files = files_line(found);
-    match results.has_meter_files() {
-        true => files,
-        false => format!("The meter values came from memory, not from files, and were not compared. {files}"),
+    if results.has_meter_files() {
+        files
+    } else {
+        format!("The meter values came from memory, not from files, and were not compared. {files}")
     }
 }
 
@@ -140,7 +141,8 @@ fn read_seals(
         ));
     }
     let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
-    let (mut seals, mut history) = (BTreeMap::<u64, Seals>::new(), History::default());
+    let mut seals = BTreeMap::<u64, Seals>::new();
+    let mut history = History::default();
     for (number, line) in (1_u64..).zip(BufReader::new(file).lines()) {
         let invalid = |why: &dyn std::fmt::Display| failed(&format!("line {number}: {why}"));
         let line = line.map_err(|error| invalid(&error))?;
@@ -173,10 +175,11 @@ fn read_seals(
             )));
         }
     }
-    match history.conflicts().is_empty() {
-        true => Ok(seals),
-        false => Err(failed(
+    if history.conflicts().is_empty() {
+        Ok(seals)
+    } else {
+        Err(failed(
             &"the proofs conflict; verify this file by itself for the details",
-        )),
+        ))
     }
 }

@@ -79,7 +79,8 @@ impl TrustedKeys {
         Additions { generation, links }: Additions,
         verify: impl Fn(&[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError>,
     ) -> Result<Verified, Failure> {
-        let (of, cluster) = (header.cluster, self.genesis.as_ref().map(Genesis::cluster));
+        let of = header.cluster;
+        let cluster = self.genesis.as_ref().map(Genesis::cluster);
         if let Some(cluster) = cluster.filter(|cluster| *cluster != of) {
             return Err(Failure::Refused(format!(
                 "the proof belongs to cluster {of}, but the genesis belongs to cluster {cluster}"
@@ -144,9 +145,10 @@ fn is_wrong_list(error: &VerifyError) -> bool {
 
 /// Why the signers' keys count, for a verdict.
 pub(super) fn whose_keys(is_endorsed: bool) -> &'static str {
-    match is_endorsed {
-        true => "keys that can be traced to your genesis file",
-        false => "keys on your list",
+    if is_endorsed {
+        "keys that can be traced to your genesis file"
+    } else {
+        "keys on your list"
     }
 }
 

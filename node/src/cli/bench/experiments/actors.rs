@@ -33,7 +33,8 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let population = Population::grid(METERS, METERS);
-    let (mut rows, mut words) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut words = Vec::new();
     for (rules, actors) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
         let layout = Layout {
             keeps_log: false,
@@ -60,7 +61,8 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
 async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], Failure> {
     workload::prepare(client, population).await?;
     let encoder = payload::encoder(Encoding::Packed, client, population, BATCH).await?;
-    let (mut recomputed, mut certified) = (Latencies::default(), Latencies::default());
+    let mut recomputed = Latencies::default();
+    let mut certified = Latencies::default();
     for epoch in FIRST_EPOCH..FIRST_EPOCH + EPOCHS {
         for first in (0..METERS).step_by(BATCH) {
             let len = BATCH.min(METERS - first);

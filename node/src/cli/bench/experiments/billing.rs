@@ -47,14 +47,16 @@ struct Report {
 /// What a member drew and fed in, in Wh. Every fourth feeds in from 8:00 to 16:00.
 fn metered(epoch: u64, member: u64) -> [u64; 2] {
     let random = mixed(epoch * 10_000 + member);
-    match member.is_multiple_of(4) && (32..64).contains(&(epoch % EPOCHS_A_DAY)) {
-        true => [0, 1 + random % 999],
-        false => [1 + random % 300, 0],
+    if member.is_multiple_of(4) && (32..64).contains(&(epoch % EPOCHS_A_DAY)) {
+        [0, 1 + random % 999]
+    } else {
+        [1 + random % 300, 0]
     }
 }
 
 pub(super) async fn run(setup: &Setup, members: u64, options: &BillingOptions) -> Result<Finding, Failure> {
-    let (cluster, days) = (Cluster::start(setup).await?, options.billing_days);
+    let cluster = Cluster::start(setup).await?;
+    let days = options.billing_days;
     let dir = cluster.path("");
     let shared = write(&dir, members, days).map_err(at(&dir))?;
     let time = async |line: &str| timed(&setup.program, &dir, line).await;
@@ -94,7 +96,8 @@ pub(super) async fn run(setup: &Setup, members: u64, options: &BillingOptions) -
         ),
     };
 
-    let (sample, mut all_s) = (options.billing_sample.min(members), 0.0);
+    let sample = options.billing_sample.min(members);
+    let mut all_s = 0.0;
     for member in 0..sample {
         let (one_s, _) = time(&format!(
             "bill bench/member/H{member} --month {MONTH} --out H{member}"
@@ -135,10 +138,12 @@ fn write(dir: &Path, members: u64, days: u64) -> io::Result<u64> {
     let mut shared = 0;
     for epoch in FIRST_EPOCH..FIRST_EPOCH + days * EPOCHS_A_DAY {
         write!(out, "\n{}", epoch.cast_signed() * meters::EPOCH_SECONDS)?;
-        let (mut demand, mut supply) = (0, 0);
+        let mut demand = 0;
+        let mut supply = 0;
         for member in 0..members {
             let [drawn, fed_in] = metered(epoch, member);
-            (demand, supply) = (demand + drawn, supply + fed_in);
+            demand += drawn;
+            supply += fed_in;
             write!(out, ",{drawn}")?;
             if member.is_multiple_of(4) {
                 write!(out, ",{fed_in}")?;
@@ -169,21 +174,23 @@ async fn timed(program: &Path, dir: &Path, line: &str) -> Result<(f64, Vec<u8>),
         .await
         .map_err(at(program))?;
     let seconds = begun.elapsed().as_secs_f64();
-    match output.status.success() {
-        true => Ok((seconds, output.stdout)),
-        false => Err(Failure::Broken(format!(
+    if output.status.success() {
+        Ok((seconds, output.stdout))
+    } else {
+        Err(Failure::Broken(format!(
             "`{line}` failed: {}",
             String::from_utf8_lossy(&output.stderr)
-        ))),
+        )))
     }
 }
 
 fn largest_proof(folder: &Path) -> io::Result<u64> {
     fs::read_dir(folder)?.try_fold(0, |most: u64, entry| {
         let entry = entry?;
-        match entry.file_name().to_string_lossy().ends_with(".proof.json") {
-            true => Ok(most.max(entry.metadata()?.len())),
-            false => Ok(most),
+        if entry.file_name().to_string_lossy().ends_with(".proof.json") {
+            Ok(most.max(entry.metadata()?.len()))
+        } else {
+            Ok(most)
         }
     })
 }

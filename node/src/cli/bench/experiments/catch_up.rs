@@ -102,9 +102,11 @@ async fn return_after(setup: &Setup, even_rate: Option<f64>) -> Result<CatchUp, 
     };
     let mut load = Load::start(plan);
     cluster.kill([follower]).await;
-    let (begun, before) = (Instant::now(), load.acknowledged());
+    let begun = Instant::now();
+    let before = load.acknowledged();
     load.run_for(AWAY).await?;
-    let (missed, away) = (load.acknowledged() - before, begun.elapsed());
+    let missed = load.acknowledged() - before;
+    let away = begun.elapsed();
     let mut running = Some(load);
     if even_rate.is_none()
         && let Some(load) = running.take()

@@ -124,7 +124,8 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let mut ms: Vec<u128> = took.iter().map(Duration::as_millis).collect();
     let text = format!("{ms:?} ms");
     ms.sort_unstable();
-    let (median, most) = (ms[ms.len() / 2], ms[ms.len() - 1]);
+    let median = ms[ms.len() / 2];
+    let most = ms[ms.len() - 1];
     Ok(Finding {
         json: json!({"rounds": ROUNDS, "median_ms": median, "most_ms": most, "compared": checked.compared}),
         text: format!(

@@ -32,7 +32,8 @@ pub(super) async fn run(
     seconds: Option<Duration>,
 ) -> Result<Finding, Failure> {
     let broken = |error: io::Error| Failure::Broken(error.to_string());
-    let (epochs, values) = (days * EPOCHS_A_DAY, days * EPOCHS_A_DAY * meters);
+    let epochs = days * EPOCHS_A_DAY;
+    let values = days * EPOCHS_A_DAY * meters;
     let import_into = async |cluster: &Cluster, expected| {
         let file = cluster.path("meters.csv");
         write(&file, epochs, meters).map_err(broken)?;
@@ -46,10 +47,8 @@ pub(super) async fn run(
     import_into(&cluster, [0, values, 0]).await?;
     drop(cluster);
 
-    let (live_meters, seconds) = (
-        LIVE_FACTOR * meters,
-        seconds.map_or(60, |seconds| seconds.as_secs().max(1)),
-    );
+    let live_meters = LIVE_FACTOR * meters;
+    let seconds = seconds.map_or(60, |seconds| seconds.as_secs().max(1));
     let measure = async |faulty| {
         let cluster = Cluster::start(setup).await?;
         live(setup, &cluster, [live_meters, faulty], seconds)
@@ -94,7 +93,8 @@ async fn backlog(setup: &Setup, cluster: &Cluster, epochs: u64, meters: u64) -> 
     forwarder.child.kill().await?;
     disk = disk.max(size());
 
-    let (leader, begun) = (leader(cluster).await, Instant::now());
+    let leader = leader(cluster).await;
+    let begun = Instant::now();
     Forwarder::start(setup, cluster, meters, leader)?.finish().await?;
     Ok((disk, begun.elapsed().as_secs_f64()))
 }
@@ -108,7 +108,8 @@ async fn live(
     seconds: u64,
 ) -> io::Result<(u64, f64)> {
     let mut forwarder = Forwarder::start(setup, cluster, meters, leader(cluster).await)?;
-    let (dense, start) = ((WARM_UP - 3) * EPOCH_S, WARM_UP * EPOCH_S);
+    let dense = (WARM_UP - 3) * EPOCH_S;
+    let start = WARM_UP * EPOCH_S;
     forwarder.faulty = faulty;
     for second in (0..dense).step_by(GLITCH_S).chain((dense..start).step_by(10)) {
         let count = if second >= dense || second % 450 == 0 {
@@ -124,7 +125,8 @@ async fn live(
         .await?;
     let pid = forwarder.child.id().unwrap_or(0);
     platform::reset_peak_rss(pid)?;
-    let (cpu_before, begun) = (platform::cpu_seconds(pid)?, Instant::now());
+    let cpu_before = platform::cpu_seconds(pid)?;
+    let begun = Instant::now();
     let mut ticks = interval(Duration::from_secs(10).div_f64(meters as f64));
     for number in 0..=seconds * meters / 10 {
         ticks.tick().await;
@@ -162,7 +164,8 @@ struct Forwarder {
 
 impl Forwarder {
     fn start(setup: &Setup, cluster: &Cluster, meters: u64, node: &str) -> io::Result<Self> {
-        let (file, metrics) = (cluster.path("forward.toml"), local_cluster::free_address()?);
+        let file = cluster.path("forward.toml");
+        let metrics = local_cluster::free_address()?;
         let mut text = format!("metrics = '{metrics}'\n");
         for number in 0..meters {
             let _ = writeln!(
@@ -190,20 +193,19 @@ impl Forwarder {
 
     /// Sends these meters' readings for a second after the start of the first epoch.
     async fn report(&mut self, numbers: impl IntoIterator<Item = u64>, second: u64) -> io::Result<()> {
-        let (time, meters, mut lines) = (
-            FIRST_EPOCH * EPOCH_S + second,
-            self.registers.len() as u64,
-            String::new(),
-        );
+        let time = FIRST_EPOCH * EPOCH_S + second;
+        let meters = self.registers.len() as u64;
+        let mut lines = String::new();
         for number in numbers {
             let (epoch, wh) = &mut self.registers[number as usize];
             while *epoch < time / EPOCH_S {
                 *wh += drawn(*epoch, number, meters);
                 *epoch += 1;
             }
-            let total = match number < self.faulty {
-                true => glitch(self.sent),
-                false => *wh + drawn(*epoch, number, meters) * (time % EPOCH_S) / EPOCH_S,
+            let total = if number < self.faulty {
+                glitch(self.sent)
+            } else {
+                *wh + drawn(*epoch, number, meters) * (time % EPOCH_S) / EPOCH_S
             };
             let _ = writeln!(lines, r#"meter/{number} {{"time":{time},"total":{total}}}"#);
             self.sent += 1;
@@ -218,7 +220,8 @@ impl Forwarder {
 
     async fn wait_for(&self, metric: &str, least: u64) -> io::Result<()> {
         let read = async || {
-            let (mut stream, mut page) = (TcpStream::connect(&self.metrics).await.ok()?, String::new());
+            let mut stream = TcpStream::connect(&self.metrics).await.ok()?;
+            let mut page = String::new();
             stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.ok()?;
             stream.read_to_string(&mut page).await.ok()?;
             metric_value(&page, &format!("gridseal_forward_{metric} "))

@@ -61,7 +61,9 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
     let mut looks = Vec::new();
     for look in 1..=LOOKS {
         memory::reach(&mut load, settlements * look / LOOKS).await?;
-        let (done, rss, stored) = (load.acknowledged(), cluster.rss()?, cluster.stored()?);
+        let done = load.acknowledged();
+        let rss = cluster.rss()?;
+        let stored = cluster.stored()?;
         eprintln!(
             "    {} settlements in {:.0} s: {} MiB resident, {} MiB on the disk",
             thousands(done.into()),
@@ -85,8 +87,10 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
     let killed = Instant::now();
     let restart = cluster.crash().await?;
     let sent = load.stop().await?;
-    let (fast_acks, even_acks) = (acks(&sent, begun, evenly), acks(&sent, evenly + SETTLING, killed));
-    let (rss, peak) = (cluster.rss()?, cluster.peak_rss()?);
+    let fast_acks = acks(&sent, begun, evenly);
+    let even_acks = acks(&sent, evenly + SETTLING, killed);
+    let rss = cluster.rss()?;
+    let peak = cluster.peak_rss()?;
 
     let mut reads = Latencies::default();
     let sealed = seals.epochs.len() as u64;
@@ -106,7 +110,8 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
     let checked = check::check(&cluster.client, &population, &sent, CHECK).await?;
     cluster.agreed().await?;
     drop(cluster);
-    let (p50, most) = (reads.at(0.5), reads.at(1.0));
+    let p50 = reads.at(0.5);
+    let most = reads.at(1.0);
     let [ack_p50, ack_p99, ack_p999, ack_most] = fast_acks;
     let [even_p50, even_p99, even_p999, even_most] = even_acks;
     let ms = |micros: [u64; 4]| {

@@ -54,7 +54,8 @@ pub(super) fn drawn(epoch: u64, meter: u64, meters: u64) -> u64 {
 
 pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding, Failure> {
     let mut cluster = Cluster::start(setup).await?;
-    let (epochs, file) = (days * EPOCHS_A_DAY, cluster.path("meters.csv"));
+    let epochs = days * EPOCHS_A_DAY;
+    let file = cluster.path("meters.csv");
     write(&file, epochs, meters).map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
     let values = epochs * meters;
 
@@ -62,7 +63,8 @@ pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding
     let idle = cpu()?;
     let seconds = import(setup, &cluster, &file, &["--seal"], [values, 0, epochs]).await?;
     let cpu_s = cpu()? - idle;
-    let (files, stored) = (archived(&cluster).await?, cluster.stored()?);
+    let files = archived(&cluster).await?;
+    let stored = cluster.stored()?;
     let peak_rss = cluster.peak_rss()?;
     let repeat = import(setup, &cluster, &file, &["--seal"], [0, values, 0]).await?;
 
@@ -104,7 +106,8 @@ async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
         .write(0, &asset::Upsert::new("snapshot"), random_key()?)
         .await?;
     cluster.agreed().await?;
-    let (data, begun) = (cluster.path("data"), Instant::now());
+    let data = cluster.path("data");
+    let begun = Instant::now();
     let nodes = 1..=cluster.client.len() as u64;
     try_join_all(nodes.map(|id| member::order(&cluster.client, &data, id, AdminTask::Snapshot {}))).await?;
     let seconds = begun.elapsed().as_secs_f64();
@@ -231,7 +234,8 @@ async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Resul
         .statements
         .into_iter()
         .map(|row| ([row.kind, row.label, row.from, row.to], row.energy));
-    let (mut found, mut expected) = (Vec::from_iter(found), Vec::from_iter(expected));
+    let mut found = Vec::from_iter(found);
+    let mut expected = Vec::from_iter(expected);
     found.sort_unstable();
     expected.sort_unstable();
     match (0..found.len().max(expected.len())).find(|place| found.get(*place) != expected.get(*place)) {
@@ -250,11 +254,12 @@ async fn check_sealed(client: &Client, node: usize, epoch: u64, meters: u64) -> 
     let state = listed.first();
     let is_complete = |counts: &EpochCounts| counts.seals as u64 == meters && counts.open == 0;
     // Only an epoch that is sealed completely is archived.
-    match state.is_some_and(|state| state.archived || state.counts.as_ref().is_some_and(is_complete)) {
-        true => Ok(()),
-        false => Err(Failure::Broken(format!(
+    if state.is_some_and(|state| state.archived || state.counts.as_ref().is_some_and(is_complete)) {
+        Ok(())
+    } else {
+        Err(Failure::Broken(format!(
             "epoch {epoch} is not sealed: {}",
             json!(state)
-        ))),
+        )))
     }
 }

@@ -30,11 +30,13 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let population = Arc::new(Population::flat(METERS));
     let mut load = Load::start(LoadSpec::packed(&cluster, &population, BATCH, CLIENTS).await?);
     reach(&mut load, BEFORE).await?;
-    let (first, least) = (load.acknowledged(), cluster.rss()?);
+    let first = load.acknowledged();
+    let least = cluster.rss()?;
     reach(&mut load, UNTIL).await?;
     let sent = load.stop().await?;
     cluster.agreed().await?;
-    let (settled, most) = (sent.settlements() - first, cluster.rss()?);
+    let settled = sent.settlements() - first;
+    let most = cluster.rss()?;
     drop(cluster);
     let each = most.saturating_sub(least) as f64 / settled.max(1) as f64;
     Ok(Finding {

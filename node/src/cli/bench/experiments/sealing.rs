@@ -79,7 +79,8 @@ async fn seal(
     encoder: &dyn Encoder,
     epoch: u64,
 ) -> Result<Duration, Failure> {
-    let (client, leader) = (&cluster.client, cluster.leader().await?);
+    let client = &cluster.client;
+    let leader = cluster.leader().await?;
     let size = population.len();
     for first in (0..size).step_by(BATCH) {
         let slice = Slice {

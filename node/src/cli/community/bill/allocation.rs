@@ -18,10 +18,12 @@ type Stated = BTreeMap<String, Vec<Option<i64>>>;
 
 /// Returns the warnings.
 pub(super) fn compare(operation: &Operation, month: Month, invoices: &[Invoice]) -> Vec<String> {
-    let (terms, epochs) = (operation.terms.in_month(month), operation.terms.epochs(month));
+    let terms = operation.terms.in_month(month);
+    let epochs = operation.terms.epochs(month);
     let meters = terms.members.iter().flat_map(|member| &member.meters);
     let mut stated: Stated = meters.map(|meter| (meter.id.clone(), Vec::new())).collect();
-    let (mut unread, mut warnings) = (Vec::new(), Vec::new());
+    let mut unread = Vec::new();
+    let mut warnings = Vec::new();
     // The files may exist only on the machine that imports them.
     let files = operation.meter_files().unwrap_or_default();
     for (path, layout) in files.iter().filter(|(path, _)| may_have(path, epochs.start)) {
@@ -69,16 +71,20 @@ fn difference(terms: &Terms, stated: &Stated, invoice: &Invoice) -> Option<Strin
         for (epoch, energy) in (terms.start..).zip(&stated[&meter.id]) {
             if let Some(energy) = energy.filter(|_| meter.span.contains(&epoch)) {
                 let [sum, values] = days.entry(terms.calendar.date(epoch)).or_default();
-                (*sum, *values) = (*sum + energy, *values + 1);
+                *sum += energy;
+                *values += 1;
             }
         }
     }
-    let (mut theirs, mut ours, mut first) = (0, 0, None);
+    let mut theirs = 0;
+    let mut ours = 0;
+    let mut first = None;
     for day in &invoice.days {
         if let Some([sum, values]) = days.get(&day.date.parse().ok()?)
             && (sum - day.energy.from_community).abs() > *values
         {
-            (theirs, ours) = (theirs + sum, ours + day.energy.from_community);
+            theirs += sum;
+            ours += day.energy.from_community;
             first.get_or_insert(&day.date);
         }
     }

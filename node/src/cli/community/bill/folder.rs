@@ -44,7 +44,8 @@ impl Staging {
         if fs::rename(&self.0, target).is_ok() {
             return Ok(());
         }
-        let (new, old) = (names(&self.0)?, names(target)?);
+        let new = names(&self.0)?;
+        let old = names(target)?;
         // Proofs may always be replaced: a later proof of the same invoice may have more endorsements.
         for name in new.iter().filter(|name| !may_replace && !name.ends_with(PROOF)) {
             let path = target.join(name);

@@ -96,8 +96,10 @@ impl Command {
         let mut run = requests
             .run(&request, Duration::from_secs(self.timeout.into()))
             .await?;
-        let (mut previous, mut warnings) = (BTreeMap::new(), Vec::new());
-        let (operation, before) = (&session.operation, self.month.previous());
+        let mut previous = BTreeMap::new();
+        let mut warnings = Vec::new();
+        let operation = &session.operation;
+        let before = self.month.previous();
         if !run.recorded && !self.is_final && !operation.terms.epochs(before).is_empty() {
             match Requests::new(&session, before).invoices().await {
                 Ok(invoices) => previous.extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
@@ -183,7 +185,8 @@ impl Command {
         previous: &BTreeMap<String, Invoice>,
         warnings: &[String],
     ) -> Result<(), Failure> {
-        let (missing, estimated) = (&run.completeness.missing, &run.completeness.estimated);
+        let missing = &run.completeness.missing;
+        let estimated = &run.completeness.estimated;
         for (meters, state) in [
             (missing, "missing, and count as 0"),
             (estimated, "estimated"),
@@ -200,7 +203,8 @@ impl Command {
             account,
             ..
         } = run;
-        let (month, folder) = (self.month, folder.display().to_string());
+        let month = self.month;
+        let folder = folder.display().to_string();
         if invoices.is_empty() {
             text::note(&format!(
                 "warning: nobody is a member in {month}; see `until` in {}",
@@ -329,7 +333,8 @@ fn write_tables(
 }
 
 fn write_draft(session: &Session, run: &BillingRun, staging: &Staging) -> Result<(), Failure> {
-    let (letterheads, mut rows) = (Letterheads::new(&session.operation, None), Vec::new());
+    let letterheads = Letterheads::new(&session.operation, None);
+    let mut rows = Vec::new();
     for invoice in &run.invoices {
         let letterhead = letterheads.of(invoice);
         let page = invoice::draft_html(invoice, session.ids.name(), &letterhead);
@@ -350,7 +355,8 @@ async fn write_recorded(
     let genesis = identity::parse_genesis(&json!(genesis).to_string())
         .map_err(|why| Failure::Broken(format!("the node's genesis: {why}")))?;
     let issued = requests.recorded().await?.map(|run| run.recorded_at);
-    let (letterheads, mut rows) = (Letterheads::new(&session.operation, issued), Vec::new());
+    let letterheads = Letterheads::new(&session.operation, issued);
+    let mut rows = Vec::new();
     let count = run.invoices.len() as u64;
     let progress = (run.invoices.len() > run::PAGE).then(|| Progress::new("invoices", count));
     for invoices in run.invoices.chunks(run::PAGE) {
@@ -364,7 +370,8 @@ async fn write_recorded(
                 .filter(|proof| proof.invoice == *invoice && proof.head.count == count);
             let proof = proof.ok_or_else(|| invalid(&"the node returned another one; try another --node"))?;
             proof.verify(&genesis).map_err(|why| invalid(&why))?;
-            let (stem, letterhead) = (folder::stem(invoice), letterheads.of(invoice));
+            let stem = folder::stem(invoice);
+            let letterhead = letterheads.of(invoice);
             let json = serde_json::to_string(&proof).map_err(|why| invalid(&why))?;
             staging.write(&format!("{stem}{}", folder::PROOF), &(json + "\n"))?;
             staging.write(&format!("{stem}.html"), &invoice::html(&proof, &letterhead))?;

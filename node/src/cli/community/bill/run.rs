@@ -87,7 +87,8 @@ impl<'a> Requests<'a> {
         request: &community::Run,
         patience: Duration,
     ) -> Result<BillingRun, Failure> {
-        let (mut poll, notice) = (None, WaitNotice::new());
+        let mut poll = None;
+        let notice = WaitNotice::new();
         loop {
             let run = self.compute(request).await?;
             let unsealed = run.completeness.unsealed.iter();
@@ -122,10 +123,8 @@ impl<'a> Requests<'a> {
     }
 
     async fn seal(&self, epochs: &[u64]) -> Result<(), Failure> {
-        let (key, progress) = (
-            client::random_key()?,
-            Progress::new("quarter-hours sealed", epochs.len() as u64),
-        );
+        let key = client::random_key()?;
+        let progress = Progress::new("quarter-hours sealed", epochs.len() as u64);
         for batch in epochs.chunks(BATCH) {
             let sealed = sealing::seal_epochs(&self.session.client, self.node, batch, &key).await;
             sealed.inspect_err(|_| progress.finish())?;
@@ -156,8 +155,11 @@ impl<'a> Requests<'a> {
         &mut self,
         request: &impl Call<Response = Polled<T>>,
     ) -> Result<T, Failure> {
-        let (client, request) = (&self.session.client, ApiRequest::of(request));
-        let (mut progress, mut shown, notice) = (None, 0, WaitNotice::new());
+        let client = &self.session.client;
+        let request = ApiRequest::of(request);
+        let mut progress = None;
+        let mut shown = 0;
+        let notice = WaitNotice::new();
         let result = loop {
             let body = client.call(self.node, &request).await.and_then(|response| {
                 self.node = (0..client.len())

@@ -31,7 +31,8 @@ fn metered(Invoice { energy, details, .. }: &Invoice) -> [i64; 2] {
 
 /// Warns of meter values that seem to be missing or assigned to the wrong member.
 pub(super) fn of_values(operation: &Operation, month: Month, run: &BillingRun) -> Vec<String> {
-    let (terms, mut all) = (operation.terms.in_month(month), Vec::new());
+    let terms = operation.terms.in_month(month);
+    let mut all = Vec::new();
     if !terms.members.is_empty() && run.invoices.iter().all(|invoice| metered(invoice)[1] == 0) {
         all.push(format!(
             "nobody fed in any energy in {month}. Check that the feed-in is imported, and not as consumption"
@@ -115,7 +116,8 @@ pub(super) fn of_changes(invoices: &[Invoice], previous: &BTreeMap<String, Invoi
         metered(invoice)[way].checked_div(invoice.days.len().try_into().ok()?)
     };
     let change = |invoice: &Invoice, way: usize| {
-        let (now, before) = (daily(invoice, way)?, daily(previous.get(&invoice.member)?, way)?);
+        let now = daily(invoice, way)?;
+        let before = daily(previous.get(&invoice.member)?, way)?;
         (now.max(before) > USUAL_FACTOR * now.min(before) + NEGLIGIBLE).then(|| {
             let verb = ["drew", "fed in"][way];
             format!(

@@ -62,9 +62,10 @@ impl<'a> Live<'a> {
         let next = self.retry(async |trader| trader.position().await).await;
         let next = next.map_err(|why| Failure::Usage(self.refuse(&why)))?;
         self.switch.set_traded(next - self.plan.live.start);
-        match next < self.plan.live.end {
-            true => self.switch.offer(),
-            false => drop(self.finish()),
+        if next < self.plan.live.end {
+            self.switch.offer();
+        } else {
+            drop(self.finish());
         }
         Ok(next)
     }
@@ -84,9 +85,10 @@ impl<'a> Live<'a> {
                 .await
                 .map_err(|why| Failure::Refused(self.refuse(&why)))?;
             self.switch.set_traded(epoch + 1 - self.plan.live.start);
-            match epoch + 1 < self.plan.live.end {
-                true => sleep_until(due).await,
-                false => outln!("{}", self.finish()),
+            if epoch + 1 < self.plan.live.end {
+                sleep_until(due).await
+            } else {
+                outln!("{}", self.finish())
             }
         }
         Ok(())
@@ -116,7 +118,8 @@ impl<'a> Live<'a> {
         &self,
         step: &impl AsyncFn(Trader<'_>) -> Result<T, Failure>,
     ) -> Result<Option<T>, Failure> {
-        let (client, plan) = (self.client, &self.plan);
+        let client = self.client;
+        let plan = &self.plan;
         let node = trader::node_with_majority(client).await?;
         self.switch.set_waiting(node.is_none());
         if let Some(node) = node {

@@ -53,15 +53,18 @@ impl LiveSwitch {
             _ => {}
         });
         let status = self.0.borrow().clone();
-        match command == LiveCommand::Start && !is_on(&status) {
-            true => Err(status.message),
-            false => Ok(status),
+        if command == LiveCommand::Start && !is_on(&status) {
+            Err(status.message)
+        } else {
+            Ok(status)
         }
     }
 
     pub(super) fn set_range(&self, first: u64, limit: u64) {
-        self.0
-            .send_modify(|status| (status.first, status.limit) = (first, limit));
+        self.0.send_modify(|status| {
+            status.first = first;
+            status.limit = limit;
+        });
     }
 
     pub(super) fn set_traded(&self, traded: u64) {
@@ -89,8 +92,10 @@ impl LiveSwitch {
 
     /// From now on it can't be switched on.
     pub(super) fn end(&self, state: LiveState, message: &str) {
-        self.0
-            .send_modify(|status| (status.state, status.message) = (state, message.to_owned()));
+        self.0.send_modify(|status| {
+            status.state = state;
+            status.message = message.to_owned();
+        });
     }
 
     pub(super) async fn until_on(&self) {

@@ -94,7 +94,8 @@ impl Trader<'_> {
             .await?
             .is_empty()
         {
-            let (settlements, key) = (self.plan.settlements(epoch), format!("live-settle-{epoch}"));
+            let settlements = self.plan.settlements(epoch);
+            let key = format!("live-settle-{epoch}");
             self.client.write(self.node, &settlements, key).await?;
         } else {
             self.check_own(epoch).await?;
@@ -112,13 +113,14 @@ impl Trader<'_> {
         let journal = self
             .read(&balancing::Journal::new(self.plan.witness(), epoch))
             .await?;
-        match journal
+        if journal
             .statements
             .iter()
             .any(|statement| &*statement.label == LABEL)
         {
-            true => Ok(()),
-            false => Err(Failure::Refused(plan::foreign_values(epoch))),
+            Ok(())
+        } else {
+            Err(Failure::Refused(plan::foreign_values(epoch)))
         }
     }
 

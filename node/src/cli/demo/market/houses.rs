@@ -20,7 +20,9 @@ pub(super) fn name(house: usize) -> String {
 
 /// The body of `market.open`. Prices range from the example's feed-in payment to its supplier's price with fees.
 pub(super) fn terms() -> Open {
-    let (max_energy, feed_in, supply) = (100_000, 7 * CENT, 33 * CENT);
+    let max_energy = 100_000;
+    let feed_in = 7 * CENT;
+    let supply = 33 * CENT;
     Open::new(MARKET, max_energy, feed_in, supply, supply, feed_in)
         .gate(GATE)
         .horizon(12)

@@ -148,7 +148,8 @@ impl<'a> StreetMarket<'a> {
              (https://simbench.de, Open Database License). Each house reaches only its own node:",
             epoch.as_secs_f64()
         );
-        let (mut sites, current) = (Vec::new(), SystemClock.now().get() / cluster.epoch_ms);
+        let mut sites = Vec::new();
+        let current = SystemClock.now().get() / cluster.epoch_ms;
         for (first, node) in cluster.nodes.iter().enumerate().take(HOUSES) {
             let houses: Vec<usize> = (first..HOUSES).step_by(cluster.nodes.len()).collect();
             let listed: Vec<String> = houses.iter().copied().map(name).collect();
@@ -177,8 +178,10 @@ impl<'a> StreetMarket<'a> {
     /// # Errors
     /// If the nodes refuse a meter value or a seal.
     pub(in crate::cli) async fn run(mut self, epochs: u16, agents: &[usize]) -> Result<(), Failure> {
-        let (street, length) = (&Houses::example(), Duration::from_millis(self.epoch_ms));
-        let (mut left, mut next) = (epochs, self.unprinted + 1);
+        let street = &Houses::example();
+        let length = Duration::from_millis(self.epoch_ms);
+        let mut left = epochs;
+        let mut next = self.unprinted + 1;
         while left > 0
             || !self.unsealed.is_empty()
             || self.sites.iter().any(|site| !site.unreported.is_empty())

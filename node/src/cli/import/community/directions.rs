@@ -41,10 +41,8 @@ impl<'a> Directions<'a> {
             .meters
             .entry(Arc::clone(&value.meter))
             .or_insert_with_key(|id| {
-                let (id, all) = (
-                    tidy(id),
-                    self.terms.members.iter().flat_map(|member| &member.meters),
-                );
+                let id = tidy(id);
+                let all = self.terms.members.iter().flat_map(|member| &member.meters);
                 Seen {
                     listings: all.filter(|meter| meter.id == id).collect(),
                     ..Seen::default()

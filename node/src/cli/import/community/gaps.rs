@@ -17,7 +17,8 @@ pub(super) async fn in_ledger(
     terms: &Terms,
     period: &Range<u64>,
 ) -> Option<BTreeMap<String, Vec<Range<u64>>>> {
-    let (calendar, mut gaps) = (&terms.calendar, BTreeMap::<String, Vec<Range<u64>>>::new());
+    let calendar = &terms.calendar;
+    let mut gaps = BTreeMap::<String, Vec<Range<u64>>>::new();
     let mut month = calendar.month(period.start.max(terms.start));
     while terms.epochs(month).start < period.end {
         let request = Completeness::new(ids.community(), month);

@@ -65,13 +65,15 @@ impl CommunityImport {
         community: &Community<'_>,
         paths: &[PathBuf],
     ) -> Result<(), Failure> {
-        let (client, terms) = (community.client, &community.operation.terms);
+        let client = community.client;
+        let terms = &community.operation.terms;
         let Sources {
             paths,
             mut layouts,
             entries,
         } = self.sources(community, paths)?;
-        let (spans, now) = (community.spans(), current_epoch(client).await?);
+        let spans = community.spans();
+        let now = current_epoch(client).await?;
         let unseen = || (BTreeMap::<Arc<str>, bool>::new(), 0_i128, Directions::new(terms));
         let Survey {
             counts,

@@ -134,7 +134,8 @@ impl<'a> Planner<'a> {
         if self.marks_flows {
             self.mark_flows(window, stored, start, changes);
         }
-        let (mut estimates, mut marks) = (stored.estimates.clone(), Vec::new());
+        let mut estimates = stored.estimates.clone();
+        let mut marks = Vec::new();
         for change in &changes[start..] {
             let label = change.label(window);
             estimates.add(label, change.drawn() - change.old);
@@ -242,10 +243,8 @@ impl<'a> Planner<'a> {
             channel: &self.channels[&total.label],
             drawn: total.drawn,
         };
-        let (known, new) = (
-            totals.iter().map(amount).collect::<Vec<_>>(),
-            window.amounts(cell),
-        );
+        let known = totals.iter().map(amount).collect::<Vec<_>>();
+        let new = window.amounts(cell);
         let is_estimate = |place: usize| estimates.has(&totals[place].label);
         let yields = precedence::yielding(&known, &new, |place, own| {
             // A 0 beside an estimate is what remains of a replaced value.
@@ -272,9 +271,11 @@ impl<'a> Planner<'a> {
         }
         let mut is_cleared = false;
         for (place, fate) in &mut comparison.fates {
-            let (total, channel) = (&totals[*place], known[*place].channel);
+            let total = &totals[*place];
+            let channel = known[*place].channel;
             if *fate == Fate::Kept && may_replace(total) {
-                (*fate, is_cleared) = (Fate::Replaced, true);
+                *fate = Fate::Replaced;
+                is_cleared = true;
             }
             if *fate == Fate::Replaced {
                 // Imports never book CO2, so a total with CO2 or an unusual label probably comes from another client.
@@ -292,7 +293,8 @@ impl<'a> Planner<'a> {
                 self.forwarded.insert(Arc::clone(&channel.label));
             }
             let (count, energy) = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
-            (*count, *energy) = (*count + 1, *energy + total.drawn.unsigned_abs());
+            *count += 1;
+            *energy += total.drawn.unsigned_abs();
         }
         let is_confirmed = |place: &usize| {
             let rivals = precedence::successors(&known, &new, &comparison, *place);
@@ -414,7 +416,8 @@ fn reverses(new: &Amount, total: &Total) -> bool {
 }
 
 fn other_direction(total: &Total) -> Question {
-    let (label, direction) = (&total.label, if total.drawn > 0 { "drawn" } else { "fed in" });
+    let label = &total.label;
+    let direction = if total.drawn > 0 { "drawn" } else { "fed in" };
     Question {
         what: format!(
             "{} Wh {direction} under the label {label:?}, which the files use for the other direction",
@@ -442,9 +445,10 @@ fn other_client(total: &Total) -> Question {
             ),
         };
     }
-    let origin = match registers::is_their_label(label) {
-        true => "register readings (metering.updateReading)",
-        false => "another client",
+    let origin = if registers::is_their_label(label) {
+        "register readings (metering.updateReading)"
+    } else {
+        "another client"
     };
     Question {
         what: format!(

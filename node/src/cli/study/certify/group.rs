@@ -56,7 +56,8 @@ async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
 
 /// Seals the asset whose id contains the manifest's digest.
 pub(super) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), Failure> {
-    let ([asset, total], (id, epoch)) = (entry.bookings(), entry.seal());
+    let [asset, total] = entry.bookings();
+    let (id, epoch) = entry.seal();
     ensure_asset(client, &asset).await?;
     write::<balancing::SetSettlements>(client, &json!([total])).await?;
     seal(client, epoch, &id).await
@@ -101,7 +102,8 @@ async fn ensure<W: Call, R: Call<Response: Serialize>>(
     } else {
         response.parse(R::NAME)?
     };
-    let (actual, mut expected) = (json!(record), params.as_object().into_iter().flatten());
+    let actual = json!(record);
+    let mut expected = params.as_object().into_iter().flatten();
     match expected.find(|(name, value)| actual[*name] != **value) {
         None => Ok(record),
         Some((name, value)) => Err(Failure::Refused(format!(

@@ -147,7 +147,8 @@ async fn certify(
     }
     let entry = plan.write(out, &compared.cluster.unwrap_or_default().to_string())?;
     group::enter(client, &entry).await?;
-    let ((asset, epoch), digest) = (entry.seal(), entry.digest());
+    let (asset, epoch) = entry.seal();
+    let digest = entry.digest();
     let (line, _) = proofs::proof(client, &asset, epoch).await?;
     writeln!(certificates, "{line}").map_err(failed)?;
     certificates.flush().map_err(failed)?;

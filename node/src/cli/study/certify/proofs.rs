@@ -59,7 +59,8 @@ pub(super) async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<(S
     let mut tries = 0;
     loop {
         let response = client.fetch(0, &request).await?;
-        let (line, proof) = (serde_json::json!(response).to_string(), response.proof);
+        let line = serde_json::json!(response).to_string();
+        let proof = response.proof;
         // This uses the keys in the proof itself. `gridseal verify` checks them against the genesis.
         let named = proof.voters.0.first().into_iter().flatten();
         let keys: Vec<(NodeId, PublicKey)> =

@@ -205,7 +205,8 @@ impl MemberFiles {
 
     /// Puts an entry in the place of `old`, or else at the end, and keeps `tls.ca` in step.
     fn edit_bundle(&mut self, old: Option<Range<usize>>, entry: &str) -> Result<(), Failure> {
-        let (layout, (path, mut bundle)) = (self.layout()?, self.read_bundle()?);
+        let layout = self.layout()?;
+        let (path, mut bundle) = self.read_bundle()?;
         let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
         if named.is_some_and(|name| Path::new(name).is_absolute()) {
             return Err(at(&self.path)(format!(

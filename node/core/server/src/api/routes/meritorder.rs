@@ -126,7 +126,8 @@ impl Submitted {
             )
         });
         let items = ppas.into_iter().map(|ppa| {
-            let (mut item, id) = (wire::listed(ppa, epoch), ppa.terms().id.as_str());
+            let mut item = wire::listed(ppa, epoch);
+            let id = ppa.terms().id.as_str();
             let recorded = listed.get(&ppa.age());
             if let Some(recorded) = recorded {
                 item.fields.status = recorded.status.as_str().into();

@@ -162,7 +162,8 @@ fn asset(id: &str, seed: u64, bytes: u64) -> Built<AssetUpsert> {
 }
 
 fn moved(id: &str, upstream: &str, epoch: u64) -> Built<AssetUpsert> {
-    let (from, to) = (Some(upstream.parse()?), None);
+    let from = Some(upstream.parse()?);
+    let to = None;
     Ok(AssetUpsert {
         rule: Some(Rule { from, to }),
         valid_from: Some(Epoch::new(epoch)?),
@@ -255,7 +256,8 @@ fn allowances(n: u64, _now: u64) -> Built {
 
 /// Opens the market for [`orders`], and admits its member.
 pub(super) fn market() -> Built<[Action; 2]> {
-    let (market, assets): (AssetId, _) = ("x/market".parse()?, vec!["x/bound".parse()?]);
+    let market: AssetId = "x/market".parse()?;
+    let assets = vec!["x/bound".parse()?];
     let terms = MarketTerms {
         kind: MarketKind::Uniform,
         price_rule: PriceRule::Range,

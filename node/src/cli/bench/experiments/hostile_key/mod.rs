@@ -75,8 +75,10 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
         }
     }
 
-    let (duration, before) = (duration.unwrap_or(DURATION), cluster.stored_by_node()?);
-    let (until, epoch) = (Instant::now() + duration, SystemClock.now().get() / EPOCH_MS);
+    let duration = duration.unwrap_or(DURATION);
+    let before = cluster.stored_by_node()?;
+    let until = Instant::now() + duration;
+    let epoch = SystemClock.now().get() / EPOCH_MS;
     let clients = || KINDS.iter().flat_map(|kind| (0..kind.1).map(move |_| kind));
     let floods = clients().enumerate().map(|(node, kind)| {
         flood(
@@ -102,7 +104,8 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
         }
     }
 
-    let (peaks, stored) = (cluster.peak_rss_by_node()?, cluster.stored_by_node()?);
+    let peaks = cluster.peak_rss_by_node()?;
+    let stored = cluster.stored_by_node()?;
     let growth: Vec<u64> = stored
         .iter()
         .zip(before)
@@ -148,9 +151,12 @@ async fn flood(
     epoch: u64,
     until: Instant,
 ) -> Result<BTreeMap<String, u64>, Failure> {
-    let (mut counts, mut n) = (BTreeMap::new(), 0);
+    let mut counts = BTreeMap::new();
+    let mut n = 0;
     while Instant::now() < until {
-        let (key, nonce, not_after) = (key.clone(), new_nonce()?, SystemClock.now().plus(LIFETIME_MS));
+        let key = key.clone();
+        let nonce = new_nonce()?;
+        let not_after = SystemClock.now().plus(LIFETIME_MS);
         let sign = move || {
             build(n, epoch).map(|action| sign_envelope(&key, cluster, nonce, not_after, action).to_bytes())
         };
@@ -197,11 +203,12 @@ async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Vec<Duratio
         .iter()
         .filter(|statement| &*statement.kind == "metered")
         .count();
-    match booked == latencies.len() {
-        true => Ok(latencies),
-        false => Err(Failure::Broken(format!(
+    if booked == latencies.len() {
+        Ok(latencies)
+    } else {
+        Err(Failure::Broken(format!(
             "the other key has {booked} values in its journal; expected {}",
             latencies.len()
-        ))),
+        )))
     }
 }

@@ -111,11 +111,12 @@ impl Books {
             surplus: 0,
             members: self.members,
         };
-        match *clearing == expected {
-            true => Ok(()),
-            false => Err(Failure::Broken(format!(
+        if *clearing == expected {
+            Ok(())
+        } else {
+            Err(Failure::Broken(format!(
                 "the book cleared as {clearing:?}, but its orders imply {expected:?}"
-            ))),
+            )))
         }
     }
 }
@@ -124,12 +125,14 @@ impl Books {
 fn match_orders(mut bids: Vec<(i64, i64)>, mut offers: Vec<(i64, i64)>) -> (i64, Option<i64>) {
     bids.sort_unstable();
     offers.sort_unstable_by_key(|offer| Reverse(*offer));
-    let (mut volume, mut price) = (0, None);
+    let mut volume = 0;
+    let mut price = None;
     while let (Some((bid, wanted)), Some((offer, offered))) = (bids.last_mut(), offers.last_mut())
         && *bid >= *offer
     {
         let energy = i64::min(*wanted, *offered);
-        (volume, price) = (volume + energy, Some(i64::midpoint(*bid, *offer)));
+        volume += energy;
+        price = Some(i64::midpoint(*bid, *offer));
         *wanted -= energy;
         *offered -= energy;
         bids.pop_if(|(_, left)| *left == 0);

@@ -92,7 +92,9 @@ async fn start(setup: &Setup, books: &Books, epoch_ms: u64, options: &str) -> Re
     };
     let cluster = Cluster::start_with_epochs(setup, &layout, epoch_ms).await?;
     let client = &cluster.client;
-    let (max_energy, min_price, max_price) = (100_000, 0, 400_000);
+    let max_energy = 100_000;
+    let min_price = 0;
+    let max_price = 400_000;
     let terms = market::Open::new(MARKET, max_energy, min_price, max_price, max_price, min_price)
         .gate(0.0)
         .horizon(MAX_HORIZON)
@@ -112,7 +114,8 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
     let cluster = start(setup, books, EPOCH_MS, "").await?;
     let client = &cluster.client;
     let genesis = identity::load_genesis(&cluster.path("data"))?;
-    let (mut times, mut lead_ms) = (Latencies::default(), 2 * EPOCH_MS);
+    let mut times = Latencies::default();
+    let mut lead_ms = 2 * EPOCH_MS;
     for _ in 0..rounds {
         let epoch = order(client, books, 1, &mut lead_ms, |time| time / EPOCH_MS).await?;
         until(epoch * EPOCH_MS).await;
@@ -127,10 +130,8 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
         })?;
     }
     cluster.agreed().await?;
-    let (orders, [p50, most]) = (
-        members * orders_each,
-        [0.5, 1.0].map(|share| times.at(share) / 1_000),
-    );
+    let orders = members * orders_each;
+    let [p50, most] = [0.5, 1.0].map(|share| times.at(share) / 1_000);
     Ok(Finding {
         json: json!({"members": members, "orders": orders, "compared": rounds, "certified_p50_ms": p50, "certified_most_ms": most}),
         text: format!(
@@ -154,7 +155,9 @@ async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> 
     let warm_up = WARM_UP.min(auctions / 3).next_multiple_of(BATCH);
     let count = ((warm_up + auctions) / BATCH) as usize;
     // The first epoch of each batch, and the memory after it.
-    let (mut batches, mut samples, mut lead_ms) = (Vec::<u64>::new(), Vec::new(), 100);
+    let mut batches = Vec::<u64>::new();
+    let mut samples = Vec::new();
+    let mut lead_ms = 100;
     for batch in 0..count {
         while batches.len() < count.min(batch + 3) {
             let next = batches.last().map_or(0, |last| last + BATCH);
@@ -214,14 +217,13 @@ async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> 
 
 /// Seals each epoch in a block of its own.
 async fn seal_each(cluster: &Cluster, epochs: Range<u64>) -> Result<(), Failure> {
-    let (client, data) = (&cluster.client, cluster.path("data"));
+    let client = &cluster.client;
+    let data = cluster.path("data");
     let id = identity::load_genesis(&data)?.cluster();
     let key = identity::read_key(&identity::gateway_key_path(&data))?;
     for epoch in epochs.flat_map(Epoch::new) {
-        let (seal, not_after) = (
-            Action::SealEpoch { epoch, under: None },
-            SystemClock.now().plus(LIFETIME_MS),
-        );
+        let seal = Action::SealEpoch { epoch, under: None };
+        let not_after = SystemClock.now().plus(LIFETIME_MS);
         let bytes = identity::sign_envelope(&key, id, new_nonce()?, not_after, seal).to_bytes();
         let request = ApiRequest::bytes("envelope.submit", "application/octet-stream", bytes.into());
         client.call(0, &request).await?.done("sealing")?;
@@ -298,7 +300,8 @@ async fn until_certified(client: &Client, epoch: u64) -> Result<(), Failure> {
                 break;
             }
             if !poll.again().await {
-                let (node, seconds) = (client.address(node), TIMEOUT.as_secs());
+                let node = client.address(node);
+                let seconds = TIMEOUT.as_secs();
                 return Err(Failure::Broken(format!(
                     "{node} has no certified clearing of epoch {epoch} after {seconds} s"
                 )));

@@ -153,7 +153,8 @@ impl Town {
     }
 
     fn small(self, folder: &Path) -> io::Result<u64> {
-        let (times, mut bytes) = (times(self.quarters, ZONE, "%d.%m.%Y %H:%M")?, 0);
+        let times = times(self.quarters, ZONE, "%d.%m.%Y %H:%M")?;
+        let mut bytes = 0;
         for home in 0..self.homes {
             let name = name(home);
             let export = made(home, 0).map_or("", |_| ";Einspeisung (kWh)");

@@ -72,7 +72,8 @@ pub(super) async fn run(
         ))
     })?;
     let _temp = options.keep.is_none().then(|| TempDir(own.clone()));
-    let (mut rows, mut lines) = (Vec::new(), vec!["seconds, and peak memory".to_owned()]);
+    let mut rows = Vec::new();
+    let mut lines = vec!["seconds, and peak memory".to_owned()];
     for size in [homes / RATIO, homes] {
         for (shape, name, homes) in [
             (Shape::Wide, "wide", size),
@@ -80,7 +81,8 @@ pub(super) async fn run(
             (Shape::Small, "small", size.div_ceil(RATIO)),
         ] {
             let quarters = options.study_days * 96;
-            let (town, folder) = (Town { homes, quarters }, root.join(format!("{size}-{name}")));
+            let town = Town { homes, quarters };
+            let folder = root.join(format!("{size}-{name}"));
             let (bytes, totals) = generate(town, shape, folder.clone()).await?;
             for job in jobs(town, shape) {
                 let label = format!(
@@ -99,7 +101,8 @@ pub(super) async fn run(
                             row["cut_share"] = share.into();
                         }
                         lines.push(line);
-                        (row["seconds"], row["peak_rss_bytes"]) = (seconds.into(), peak_rss.into());
+                        row["seconds"] = seconds.into();
+                        row["peak_rss_bytes"] = peak_rss.into();
                     }
                     Err(Failure::Refused(message)) if job.is_optional => {
                         lines.push(format!("{label}: refused by this program"));
@@ -161,10 +164,8 @@ async fn generate(town: Town, shape: Shape, folder: PathBuf) -> Result<(u64, [u6
 
 /// Runs a study, whose results must have the `totals` of its files.
 async fn measure(program: &Path, folder: &Path, job: &Job, totals: [u64; 2]) -> Result<Cost, Failure> {
-    let (file, results) = (
-        folder.join(job.name).with_extension("toml"),
-        folder.join(job.name),
-    );
+    let file = folder.join(job.name).with_extension("toml");
+    let results = folder.join(job.name);
     std::fs::write(&file, &job.community).map_err(|error| broken(&file, &error))?;
     let mut command = Command::new(program);
     command.arg("study").arg(&file).arg("--out").arg(&results);
@@ -190,7 +191,8 @@ async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
         .kill_on_drop(true)
         .spawn()
         .map_err(|error| broken(program, &error))?;
-    let (pid, mut peak_rss) = (child.id(), 0);
+    let pid = child.id();
+    let mut peak_rss = 0;
     let mut ended = std::pin::pin!(child.wait_with_output());
     let output = loop {
         tokio::select! {
