@@ -24,9 +24,12 @@ pub fn is_shaping(c: char) -> bool {
 }
 
 /// An id in backticks. Anything but letters, digits and plain punctuation is escaped, and several spaces are shown as `␣`.
+///
+/// So is a space after `gridseal`, or the id would be taken for a printed command and completed.
 pub fn quoted_id(id: impl Display) -> String {
     let id = id.to_string();
-    let space = if id.matches(' ').count() > 1 { '␣' } else { ' ' };
+    let marks_spaces = id.matches(' ').count() > 1 || id.contains("gridseal ");
+    let space = if marks_spaces { '␣' } else { ' ' };
     let mut quoted = String::from('`');
     for c in id.chars() {
         // Modifier letters look like quotation marks.
@@ -82,6 +85,7 @@ mod tests {
     fn an_id_cannot_leave_its_quotes_or_hide_a_character() {
         for (id, shown) in [
             ("coop/Zähler 1", "`coop/Zähler 1`"),
+            ("gridseal status", "`gridseal␣status`"),
             ("a`: `b` sells at 0.04", r"`a\u0060:␣\u0060b\u0060␣sells␣at␣0.04`"),
             ("a\u{2cb}\u{a0}b", r"`a\u02cb\u00a0b`"),
             ("sun\u{200b}\u{3164}", r"`sun\u200b\u3164`"),

@@ -8,6 +8,7 @@ use protocol::response::books::contract::ContractFields;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use super::wrong_direction;
+use crate::cli::printed_commands::quoted;
 use server::bill::{Bill, Proof};
 use server::client::Client;
 
@@ -93,5 +94,10 @@ fn describe(contract: &ContractFields) -> String {
         "to" => (&contract.asset, &contract.partner),
         _ => (&contract.partner, &contract.asset),
     };
-    format!("{}, from {seller} to {buyer}", contract.id)
+    format!(
+        "{}, from {} to {}",
+        quoted(&contract.id),
+        quoted(seller),
+        quoted(buyer)
+    )
 }

@@ -329,7 +329,7 @@ fn how_to_correct(ppa: &Ppa) -> String {
         return format!("{}. Other terms need a new id", still_open(ppa));
     }
     format!(
-        "For a new price or energy, use `{}`. To correct any other term, {}",
+        "For a new price or energy, add --price or --energy to `{}`. To correct any other term, {}",
         command_line("ppa change", &[ppa.id()], ""),
         how_to_replace(ppa.id())
     )
