@@ -20,9 +20,9 @@ pub(in crate::cli) fn printable(text: &str) -> Cow<'_, str> {
     for c in text.chars() {
         if is_command(c) {
             // Writing to a string never fails.
-            drop(write!(escaped, "\\u{:04x}", u32::from(c)))
+            let _ = write!(escaped, "\\u{:04x}", u32::from(c));
         } else {
-            escaped.push(c)
+            escaped.push(c);
         }
     }
     escaped.into()

@@ -79,8 +79,15 @@ impl Connection {
             };
             for value in matches.get_raw(argument.get_id().as_str()).into_iter().flatten() {
                 // `call` also takes an idempotency key as --key, which another write must not repeat.
-                if option != KEY || Path::new(value).exists() {
-                    options.push((option, value.to_string_lossy().into_owned()));
+                if option == KEY && !Path::new(value).exists() {
+                    continue;
+                }
+
+                let value = value.to_string_lossy();
+                if option == NODE {
+                    options.push((option, without_password(&value)));
+                } else {
+                    options.push((option, value.into_owned()));
                 }
             }
         }
@@ -107,6 +114,17 @@ impl Connection {
             }
         }
         options
+    }
+}
+
+/// A node's URL without a user name and password, which are as secret as a token.
+fn without_password(url: &str) -> String {
+    let Some((before, host)) = url.rsplit_once('@') else {
+        return url.to_owned();
+    };
+    match before.split_once("://") {
+        Some((scheme, _)) => format!("{scheme}://{host}"),
+        None => host.to_owned(),
     }
 }
 

@@ -133,3 +133,12 @@ fn no_text_is_lost_or_makes_it_panic() {
         );
     }
 }
+
+#[test]
+fn a_password_in_a_url_is_not_printed() {
+    let connection = connection("status --node http://ann:secret@a:1");
+    assert_eq!(
+        complete("`gridseal ppa list`", NAME, &connection),
+        "`gridseal ppa list --node http://a:1`"
+    );
+}

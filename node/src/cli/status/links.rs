@@ -125,7 +125,9 @@ fn elections(statuses: &[&Status], has_recent_faults: bool) -> Option<String> {
         .max()
         .unwrap_or(0);
     let seen = format!("{count} election(s) in the last ten minutes");
-    if has_recent_faults && round_trip < heartbeat {
+
+    // A stopped node or a delayed link also lengthens the round trips, so they say nothing about the timing.
+    if has_recent_faults {
         return (count > 0).then(|| format!("{seen}, in which faults were injected"));
     }
     if count < MANY_ELECTIONS && round_trip < heartbeat {
@@ -223,13 +225,13 @@ mod tests {
     }
 
     #[test]
-    fn injected_faults_explain_elections_but_not_long_round_trips() {
+    fn injected_faults_explain_elections_and_long_round_trips() {
         let note = |round_trip| elections(&[&status(3, round_trip)], true).expect("a note");
         assert_eq!(
             note(1),
             "3 election(s) in the last ten minutes, in which faults were injected"
         );
-        assert!(note(290).contains("heartbeat_ms = 800"));
+        assert_eq!(note(290), note(1));
     }
 
     #[test]
