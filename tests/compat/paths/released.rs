@@ -83,69 +83,70 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     protocol::request::balancing::LatestBalances, protocol::request::balancing::Peers, protocol::request::balancing::SealEpoch,
     protocol::request::balancing::SealEpochs, protocol::request::balancing::SealedBalance, protocol::request::balancing::SetSettlement,
     protocol::request::balancing::SetSettlements, protocol::request::balancing::Statements, protocol::request::balancing::UnsealedBalance,
-    protocol::request::cluster::AdoptRules, protocol::request::cluster::Blocks, protocol::request::cluster::CertifiedEpochs, protocol::request::cluster::Nodes,
-    protocol::request::cluster::Unlinked, protocol::request::community::Completeness, protocol::request::community::Proofs, protocol::request::community::Runs,
-    protocol::request::contract::Activate, protocol::request::contract::AddMany, protocol::request::contract::Cancel, protocol::request::contract::Confirm,
-    protocol::request::contract::Propose, protocol::request::contract::Replace, protocol::request::contract::Suspend, protocol::request::demometer::Populate24h,
-    protocol::request::envelope::Submit, protocol::request::market::Admit, protocol::request::market::Book, protocol::request::market::Clearings,
-    protocol::request::market::Close, protocol::request::market::Fills, protocol::request::market::Open, protocol::request::market::Orders,
-    protocol::request::market::SetOrders, protocol::request::market::SetOrdersMany, protocol::request::meritorder::Set, protocol::request::metering::Exchange,
-    protocol::request::metering::LastReading, protocol::request::metering::SetDirection, protocol::request::metering::UpdateReading,
-    protocol::request::settlement::Retrieve, protocol::response::Hex, protocol::response::Object, protocol::response::Sum,
-    protocol::response::books::audit::Approval, protocol::response::books::audit::ApprovalPayload, protocol::response::books::audit::LogChunk,
-    protocol::response::books::balance::AnyBalance, protocol::response::books::balance::MarketDelivery, protocol::response::books::balance::OpenBalance,
-    protocol::response::books::balance::Peer, protocol::response::books::bill::BillWithProof, protocol::response::books::bill::EstimatedPartner,
-    protocol::response::books::community::Communities, protocol::response::books::community::CommunityLayout, protocol::response::books::community::Documents,
-    protocol::response::books::community::ListedCommunity, protocol::response::books::community::ListedDocument,
-    protocol::response::books::community::ListedRun, protocol::response::books::community::RecordedRuns, protocol::response::books::contract::ContractFields,
-    protocol::response::books::contract::WrittenContract, protocol::response::books::epoch::EpochCounts, protocol::response::books::epoch::EpochFlows,
-    protocol::response::books::epoch::EpochSummary, protocol::response::books::epoch::Exchanged, protocol::response::books::epoch::FlowParty,
-    protocol::response::books::epoch::OpenAsset, protocol::response::books::market::ClearingCertificate, protocol::response::books::market::Curves,
-    protocol::response::books::market::FilledOrder, protocol::response::books::market::LimitOrder, protocol::response::books::market::MarketDescription,
-    protocol::response::books::market::MemberFill, protocol::response::books::market::MemberOrders, protocol::response::books::market::OpenEpoch,
-    protocol::response::books::market::OrderBook, protocol::response::books::market::PriceLevel, protocol::response::books::market::ProvedClearing,
-    protocol::response::books::metering::CounterReading, protocol::response::books::metering::DemoReading, protocol::response::books::metering::Ignored,
-    protocol::response::books::metering::Tariffs, protocol::response::books::ppa::DatedPriority, protocol::response::books::ppa::DatedStatus,
-    protocol::response::books::ppa::Version, protocol::response::books::proof::DecodedSeal, protocol::response::books::proof::EncodedLinks,
-    protocol::response::books::proof::SealProof, protocol::response::books::run::BillingRun, protocol::response::books::run::Checked,
-    protocol::response::books::run::MemberInvoice, protocol::response::books::run::MeterDays, protocol::response::books::run::Obstacle,
-    protocol::response::books::run::Polled, protocol::response::books::run::RunProgress, protocol::response::books::seal::AnySeal,
-    protocol::response::books::seal::EpochResult, protocol::response::books::seal::EpochSealed, protocol::response::books::seal::SealName,
-    protocol::response::books::statement::Booking, protocol::response::books::statement::MeteredAmount, protocol::response::books::statement::MeteredEpoch,
-    protocol::response::books::write::Accepted, protocol::response::books::write::AcceptedContracts, protocol::response::books::write::AcceptedItems,
-    protocol::response::books::write::AcceptedOrders, protocol::response::books::write::Approved, protocol::response::books::write::AutosealResult,
-    protocol::response::books::write::Roster, protocol::response::books::write::SealId, protocol::response::books::write::SetMany,
-    protocol::response::books::write::Settled, protocol::response::books::write::Written, protocol::response::node::access::KeyLimits,
-    protocol::response::node::access::ListedGrant, protocol::response::node::access::ListedKey, protocol::response::node::access::Policy,
-    protocol::response::node::access::Rights, protocol::response::node::certificate::AwaitedCertificate, protocol::response::node::cluster::Agreed,
-    protocol::response::node::cluster::CertifiedEpoch, protocol::response::node::cluster::GenesisNode, protocol::response::node::cluster::Obeyed,
-    protocol::response::node::cluster::Readiness, protocol::response::node::events::Leader, protocol::response::node::keys::Jwk,
-    protocol::response::node::keys::JwtOptions, protocol::response::node::keys::KeyId, protocol::response::node::keys::Keys,
-    protocol::response::node::keys::VoterKey, protocol::response::node::pending::PendingValues, protocol::response::node::pending::Waiting,
-    protocol::response::node::pending::WaitingAction, protocol::response::node::pending::WaitingSeal, protocol::response::node::status::Checkpoints,
-    protocol::response::node::status::Generation, protocol::response::node::status::Host, protocol::response::node::status::KeyStatus,
-    protocol::response::node::status::PresentedKey, protocol::response::node::status::RulesStatus, protocol::response::node::status::SealSettings,
-    protocol::response::node::status::TimeStatus, protocol::response::node::status::TimingSettings, protocol::spec::Param, protocol::spec::Spec,
-    protocol::stream::FrameError, protocol::stream::StreamRequest, protocol::stream::StreamResponse, raft::Attachment, raft::AttachmentError,
-    raft::AttachmentGuard, raft::AttachmentReader, raft::Attachments, raft::BoxStream, raft::CallError, raft::Capture, raft::ChangeError, raft::Committed,
-    raft::Config, raft::Disk, raft::DiskFile, raft::DiskLock, raft::DiskWork, raft::Encode, raft::FatalError, raft::FatalErrorKind, raft::FileDisk,
-    raft::KeyRegistry, raft::LeaderLink, raft::Listener, raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer,
-    raft::Payload, raft::PeerAddr, raft::PeerTls, raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica,
-    raft::RestoreError, raft::Secret, raft::Service, raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream,
-    raft::TcpNetwork, raft::WaitError, raft::offline::Image, raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, std::borrow::Borrow,
-    std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord, std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap,
-    std::collections::BTreeSet, std::convert::AsRef, std::convert::From, std::convert::Into, std::convert::TryFrom, std::default::Default, std::fmt::Arguments,
-    std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash, std::io::Error, std::io::Read, std::iter::FromIterator, std::iter::IntoIterator,
-    std::iter::Iterator, std::marker::Copy, std::marker::Send, std::marker::Sized, std::marker::Sync, std::marker::Unpin, std::ops::Add, std::ops::AddAssign,
-    std::ops::Deref, std::ops::DerefMut, std::ops::Fn, std::ops::FnMut, std::ops::FnOnce, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive,
-    std::ops::Sub, std::ops::SubAssign, std::option::Option, std::path::Path, std::path::PathBuf, std::process::ExitCode, std::result::Result,
-    std::str::FromStr, std::string::String, std::string::ToString, std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent,
-    study::Assessment, study::Bills, study::Certification, study::Community, study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn,
-    study::Group, study::Indicators, study::InputsFound, study::Intensity, study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities,
-    study::MeterFiles, study::MeterReading, study::MeterTable, study::MeterValues, study::Observation, study::ObservationRanges, study::Operation,
-    study::PreparedStudy, study::Price, study::QuarterHour, study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share,
-    study::Sharing, study::SharingKey, study::SharingPrice, study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded,
-    study::TradingRound, study::Variant, study::WattHours, tokio::sync::watch::Receiver};
+    protocol::request::cluster::AdoptRules, protocol::request::cluster::Blocks, protocol::request::cluster::CertifiedEpochs,
+    protocol::request::cluster::DialOuts, protocol::request::cluster::Nodes, protocol::request::cluster::Unlinked, protocol::request::community::Completeness,
+    protocol::request::community::Proofs, protocol::request::community::Runs, protocol::request::contract::Activate, protocol::request::contract::AddMany,
+    protocol::request::contract::Cancel, protocol::request::contract::Confirm, protocol::request::contract::Propose, protocol::request::contract::Replace,
+    protocol::request::contract::Suspend, protocol::request::demometer::Populate24h, protocol::request::envelope::Submit, protocol::request::market::Admit,
+    protocol::request::market::Book, protocol::request::market::Clearings, protocol::request::market::Close, protocol::request::market::Fills,
+    protocol::request::market::Open, protocol::request::market::Orders, protocol::request::market::SetOrders, protocol::request::market::SetOrdersMany,
+    protocol::request::meritorder::Set, protocol::request::metering::Exchange, protocol::request::metering::LastReading,
+    protocol::request::metering::SetDirection, protocol::request::metering::UpdateReading, protocol::request::settlement::Retrieve, protocol::response::Hex,
+    protocol::response::Object, protocol::response::Sum, protocol::response::books::audit::Approval, protocol::response::books::audit::ApprovalPayload,
+    protocol::response::books::audit::LogChunk, protocol::response::books::balance::AnyBalance, protocol::response::books::balance::MarketDelivery,
+    protocol::response::books::balance::OpenBalance, protocol::response::books::balance::Peer, protocol::response::books::bill::BillWithProof,
+    protocol::response::books::bill::EstimatedPartner, protocol::response::books::community::Communities, protocol::response::books::community::CommunityLayout,
+    protocol::response::books::community::Documents, protocol::response::books::community::ListedCommunity,
+    protocol::response::books::community::ListedDocument, protocol::response::books::community::ListedRun, protocol::response::books::community::RecordedRuns,
+    protocol::response::books::contract::ContractFields, protocol::response::books::contract::WrittenContract, protocol::response::books::epoch::EpochCounts,
+    protocol::response::books::epoch::EpochFlows, protocol::response::books::epoch::EpochSummary, protocol::response::books::epoch::Exchanged,
+    protocol::response::books::epoch::FlowParty, protocol::response::books::epoch::OpenAsset, protocol::response::books::market::ClearingCertificate,
+    protocol::response::books::market::Curves, protocol::response::books::market::FilledOrder, protocol::response::books::market::LimitOrder,
+    protocol::response::books::market::MarketDescription, protocol::response::books::market::MemberFill, protocol::response::books::market::MemberOrders,
+    protocol::response::books::market::OpenEpoch, protocol::response::books::market::OrderBook, protocol::response::books::market::PriceLevel,
+    protocol::response::books::market::ProvedClearing, protocol::response::books::metering::CounterReading, protocol::response::books::metering::DemoReading,
+    protocol::response::books::metering::Ignored, protocol::response::books::metering::Tariffs, protocol::response::books::ppa::DatedPriority,
+    protocol::response::books::ppa::DatedStatus, protocol::response::books::ppa::Version, protocol::response::books::proof::DecodedSeal,
+    protocol::response::books::proof::EncodedLinks, protocol::response::books::proof::SealProof, protocol::response::books::run::BillingRun,
+    protocol::response::books::run::Checked, protocol::response::books::run::MemberInvoice, protocol::response::books::run::MeterDays,
+    protocol::response::books::run::Obstacle, protocol::response::books::run::Polled, protocol::response::books::run::RunProgress,
+    protocol::response::books::seal::AnySeal, protocol::response::books::seal::EpochResult, protocol::response::books::seal::EpochSealed,
+    protocol::response::books::seal::SealName, protocol::response::books::statement::Booking, protocol::response::books::statement::MeteredAmount,
+    protocol::response::books::statement::MeteredEpoch, protocol::response::books::write::Accepted, protocol::response::books::write::AcceptedContracts,
+    protocol::response::books::write::AcceptedItems, protocol::response::books::write::AcceptedOrders, protocol::response::books::write::Approved,
+    protocol::response::books::write::AutosealResult, protocol::response::books::write::Roster, protocol::response::books::write::SealId,
+    protocol::response::books::write::SetMany, protocol::response::books::write::Settled, protocol::response::books::write::Written,
+    protocol::response::node::access::KeyLimits, protocol::response::node::access::ListedGrant, protocol::response::node::access::ListedKey,
+    protocol::response::node::access::Policy, protocol::response::node::access::Rights, protocol::response::node::certificate::AwaitedCertificate,
+    protocol::response::node::cluster::Agreed, protocol::response::node::cluster::CertifiedEpoch, protocol::response::node::cluster::DialOut,
+    protocol::response::node::cluster::GenesisNode, protocol::response::node::cluster::Obeyed, protocol::response::node::cluster::Readiness,
+    protocol::response::node::events::Leader, protocol::response::node::keys::Jwk, protocol::response::node::keys::JwtOptions,
+    protocol::response::node::keys::KeyId, protocol::response::node::keys::Keys, protocol::response::node::keys::VoterKey,
+    protocol::response::node::pending::PendingValues, protocol::response::node::pending::Waiting, protocol::response::node::pending::WaitingAction,
+    protocol::response::node::pending::WaitingSeal, protocol::response::node::status::Checkpoints, protocol::response::node::status::Generation,
+    protocol::response::node::status::Host, protocol::response::node::status::KeyStatus, protocol::response::node::status::PresentedKey,
+    protocol::response::node::status::RulesStatus, protocol::response::node::status::SealSettings, protocol::response::node::status::TimeStatus,
+    protocol::response::node::status::TimingSettings, protocol::spec::Param, protocol::spec::Spec, protocol::stream::FrameError,
+    protocol::stream::StreamRequest, protocol::stream::StreamResponse, raft::Attachment, raft::AttachmentError, raft::AttachmentGuard, raft::AttachmentReader,
+    raft::Attachments, raft::BoxStream, raft::CallError, raft::Capture, raft::ChangeError, raft::Committed, raft::Config, raft::Disk, raft::DiskFile,
+    raft::DiskLock, raft::DiskWork, raft::Encode, raft::FatalError, raft::FatalErrorKind, raft::FileDisk, raft::KeyRegistry, raft::LeaderLink, raft::Listener,
+    raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer, raft::Payload, raft::PeerAddr, raft::PeerTls,
+    raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica, raft::RestoreError, raft::Secret, raft::Service,
+    raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream, raft::TcpNetwork, raft::WaitError, raft::offline::Image,
+    raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, std::borrow::Borrow, std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord,
+    std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap, std::collections::BTreeSet, std::convert::AsRef, std::convert::From,
+    std::convert::Into, std::convert::TryFrom, std::default::Default, std::fmt::Arguments, std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash,
+    std::io::Error, std::io::Read, std::iter::FromIterator, std::iter::IntoIterator, std::iter::Iterator, std::marker::Copy, std::marker::Send,
+    std::marker::Sized, std::marker::Sync, std::marker::Unpin, std::ops::Add, std::ops::AddAssign, std::ops::Deref, std::ops::DerefMut, std::ops::Fn,
+    std::ops::FnMut, std::ops::FnOnce, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive, std::ops::Sub, std::ops::SubAssign, std::option::Option,
+    std::path::Path, std::path::PathBuf, std::process::ExitCode, std::result::Result, std::str::FromStr, std::string::String, std::string::ToString,
+    std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent, study::Assessment, study::Bills, study::Certification, study::Community,
+    study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn, study::Group, study::Indicators, study::InputsFound, study::Intensity,
+    study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities, study::MeterFiles, study::MeterReading, study::MeterTable,
+    study::MeterValues, study::Observation, study::ObservationRanges, study::Operation, study::PreparedStudy, study::Price, study::QuarterHour,
+    study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share, study::Sharing, study::SharingKey, study::SharingPrice,
+    study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded, study::TradingRound, study::Variant, study::WattHours,
+    tokio::sync::watch::Receiver};
 
 constants!(billing: ALWAYS: Span, PROOF_FORMAT: &str);
 items!(billing: ALWAYS Account Agreement Amounts Billed Calendar Certificate Correction Day Delivery Details Difference Direction Energy Entry Error Gap Head
@@ -918,7 +919,7 @@ implements!(AttestationResult: Clone, Debug, Eq, PartialEq, Send, Sync);
 calls!(Body: founding(Genesis) -> Body);
 implements!(Body: Canonical, Clone, Debug, Eq, PartialEq, Send, Sync);
 variants!(Body: Genesis {genesis: Genesis} Envelopes {envelopes: Vec<Envelope>} Attestations {attestations: Vec<Attestation>} Tick {} GenesisWithRules {genesis:
-    Genesis, rules: u32} Jump {} Checkpoint {} EmptyBlock {});
+    Genesis, rules: u32} Jump {} Checkpoint {} EmptyBlock {} CompactArchive {});
 calls!(ContractId: as_str(&ContractId) -> &str);
 implements!(ContractId: AsRef<str>, Borrow<str>, Canonical, Clone, Debug, DeserializeOwned, Display, Eq, FromStr, Hash, Ord, PartialEq, PartialOrd, Send,
     Serialize, Sync, TryFrom<String>);
@@ -1833,7 +1834,7 @@ builds!(Trip: departs: u32, returns: u32, energy: i64, least_state: i64);
 implements!(Trip: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
 implements!(market::battery::Violation: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync);
 variants!(market::battery::Violation: Power {energy: i64, power: i64} Capacity {state: i64, capacity: i64} Empty {energy: i64, available: i64} Away {} FeedBack
-    {} Departure {state: i64, needed: i64} End {state: i64, needed: i64});
+    {} Departure {state: i64, needed: i64} End {state: i64, needed: i64} Demand {demand: i64, available: i64});
 constants!(market::fairness: MAX_EXACT_MEMBERS: usize, MAX_EXACT_WORK: u64, MAX_SAMPLED_WORK: u64, MAX_SAMPLED_MEMBERS: u64);
 items!(market::fairness: Analysis Assessment Coalition Error Game MAX_EXACT_MEMBERS MAX_EXACT_WORK MAX_SAMPLED_MEMBERS MAX_SAMPLED_WORK Prices);
 calls!(Analysis: from_costs(usize, &[i64]) -> Result<Analysis, market::fairness::Error>, assess(&Analysis, &[i64], u64) -> Result<market::fairness::Assessment,
@@ -2169,7 +2170,7 @@ implements!(Statements: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Statements: asset_id: String, epoch: Option<u64>, offset: Option<usize>, limit: Option<usize>);
 implements!(UnsealedBalance: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(UnsealedBalance: asset_id: String, epoch: u64);
-items!(protocol::request::cluster: AdoptRules Blocks CertifiedEpochs Genesis Nodes Order Status Unlinked Voters);
+items!(protocol::request::cluster: AdoptRules Blocks CertifiedEpochs Genesis Nodes Order Status Unlinked Voters DialOuts);
 calls!(AdoptRules: new(u32) -> AdoptRules);
 implements!(AdoptRules: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(AdoptRules: rules: u32);
@@ -2179,6 +2180,8 @@ reads!(Blocks: from: Option<u64>, limit: Option<usize>, newest: Option<bool>, of
 calls!(CertifiedEpochs: new() -> CertifiedEpochs, before(CertifiedEpochs, u64) -> CertifiedEpochs, own(CertifiedEpochs, bool) -> CertifiedEpochs);
 implements!(CertifiedEpochs: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(CertifiedEpochs: before: Option<u64>, own: Option<bool>);
+calls!(DialOuts: new() -> DialOuts);
+implements!(DialOuts: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(protocol::request::cluster::Genesis: new() -> protocol::request::cluster::Genesis);
 implements!(protocol::request::cluster::Genesis: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(Nodes: new() -> Nodes);
@@ -2610,7 +2613,7 @@ reads!(protocol::response::node::access::Usage: memory_bytes: u64, unsealed_byte
 items!(protocol::response::node::certificate: AwaitedCertificate);
 implements!(AwaitedCertificate: Clone, Debug, DeserializeOwned, Display, Eq, PartialEq, Send, Serialize, Sync);
 reads!(AwaitedCertificate: block: u64, signatures: usize, needed: usize, missing: Vec<NodeId>);
-items!(protocol::response::node::cluster: Agreed CertifiedEpoch Genesis GenesisNode Node Nodes Obeyed Readiness Unlinked);
+items!(protocol::response::node::cluster: Agreed CertifiedEpoch Genesis GenesisNode Node Nodes Obeyed Readiness Unlinked DialOut);
 calls!(Agreed: includes(&Agreed, NodeId) -> bool);
 implements!(Agreed: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(Agreed: block: u64, nodes: Vec<NodeId>, differ: Vec<NodeId>);
