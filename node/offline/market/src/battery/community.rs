@@ -5,6 +5,7 @@
 //! therefore spread the jump over a band of net loads, which is then narrowed to nothing.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use super::bound::lower_bound;
 use super::connection::Connection;
@@ -17,12 +18,13 @@ use super::prices::{MAX_NET_WH, Prices};
 pub const MAX_BATTERY_STEPS: i64 = 100_000_000;
 /// The price levels within the band.
 const LEVELS: usize = 16;
+const LAST_LEVEL: i64 = (LEVELS as u64).cast_signed() - 1;
 /// How often the band is halved.
 const BANDS: u32 = 10;
 /// The rounds of turns for each band, and for the real bill.
 const ROUNDS: usize = 3;
 /// The bands of a draft, which has a single round in each.
-const DRAFT_BANDS: u32 = 6;
+const DRAFT_BANDS: RangeInclusive<u32> = 2..=6;
 /// A draft is kept if better schedules could add at most this share to what it saves.
 const MAX_DRAFT_GAP_PERCENT: i128 = 1;
 
@@ -55,7 +57,7 @@ impl CommunityPlan {
 /// [`PooledPrices`](super::PooledPrices); the costs and the bound then refer to the pooled prices, not to the sum of the members' bills.
 ///
 /// The time grows with steps × different batteries; with more than one kind, each is planned about 35 times. With flexible loads,
-/// seven times are enough if the lower bound then shows that at most another 1 % of the savings can be gained.
+/// six times are enough if the lower bound then shows that at most another 1 % of the savings can be gained.
 pub fn community(
     batteries: &[Battery],
     start: Vec<Vec<i32>>,
@@ -187,7 +189,7 @@ impl Turns<'_> {
         // Every flexible load is a kind of its own, so a street of them takes long. Within limits, no bound could vouch for a draft.
         let has_loads = self.fleets.iter().any(|fleet| fleet.battery.load.is_some());
         if has_loads && self.fleets.len() > 1 && self.connection.is_none() {
-            for band in 1..=DRAFT_BANDS {
+            for band in DRAFT_BANDS {
                 self.round_in_band(band);
             }
             bound = self.bound();
@@ -227,7 +229,10 @@ impl Turns<'_> {
         let Prices { buy, sell } = self.prices;
         match self.connection {
             Some(connection) => self.round(|step| connection.levels::<{ 3 * LEVELS - 2 }>(step, half_width)),
-            None => self.round(|step| band_levels(buy[step], sell[step], half_width)),
+            None => {
+                let starts = band_starts(half_width);
+                self.round(|step| band_levels(buy[step], sell[step], &starts));
+            }
         }
     }
 
@@ -263,15 +268,20 @@ impl Turns<'_> {
     }
 }
 
-/// Prices that rise evenly from `sell` to `buy` as the net load goes from `-half_width` to `half_width`.
-fn band_levels(buy: i64, sell: i64, half_width: i64) -> [Level; LEVELS] {
-    let last = const { (LEVELS as u64).cast_signed() - 1 };
-    let mut levels = [Level { from: 0, price: 0 }; LEVELS];
+/// The net loads at which a band's levels begin. They go from `-half_width` to `half_width`.
+fn band_starts(half_width: i64) -> [i64; LEVELS] {
+    let mut starts = [0; LEVELS];
+    for (k, start) in (0..).zip(&mut starts) {
+        *start = half_width * (2 * k - 1 - LAST_LEVEL) / LAST_LEVEL;
+    }
+    starts
+}
+
+/// Prices that rise evenly from `sell` to `buy` across a band.
+fn band_levels(buy: i64, sell: i64, starts: &[i64; LEVELS]) -> [Level; LEVELS] {
+    let mut levels = starts.map(|from| Level { from, price: 0 });
     for (k, level) in (0..).zip(&mut levels) {
-        *level = Level {
-            from: half_width * (2 * k - 1 - last) / last,
-            price: sell + (buy - sell) * k / last,
-        };
+        level.price = sell + (buy - sell) * k / LAST_LEVEL;
     }
     levels
 }

@@ -55,6 +55,8 @@ impl Fleet<'_> {
         let fall = battery.max_fall * self.count;
         let rise = battery.max_rise * self.count;
         let power = battery.power * self.count;
+        let rise_at_power = battery.change(power).min(rise);
+
         self.solve(net.len(), with_values, |step, pieces| {
             let levels = levels(step);
             // Level k covers the changes of state from starts[k] to end(k).
@@ -62,7 +64,8 @@ impl Fleet<'_> {
             for k in 1..N {
                 starts[k] = match levels[k].from - net[step] {
                     energy if energy <= -power => -fall,
-                    energy => battery.change(energy.min(power)).max(-fall).min(rise),
+                    energy if energy >= power => rise_at_power,
+                    energy => battery.change(energy).max(-fall).min(rise),
                 };
             }
             let end = |k: usize| if k + 1 < N { starts[k + 1] } else { rise };
@@ -75,6 +78,10 @@ impl Fleet<'_> {
                     lowest = lowest.min(highest);
                     pieces.insert(Piece::new(highest, true, step, k, length));
                 }
+            }
+
+            if fall == 0 {
+                return;
             }
             for (k, level) in levels.iter().enumerate().rev() {
                 let length = end(k).min(0) - starts[k];
