@@ -1,6 +1,7 @@
 //! SHA-256 digests with a domain prefix, so that values of different kinds never share a digest.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use crate::crypto::hex_text;
 use sha256::{LANES, Sha256};
 use std::fmt;
 
@@ -17,18 +18,8 @@ impl Digest {
 
     /// Reads 64 hexadecimal digits.
     pub fn parse(text: &str) -> Option<Digest> {
-        let mut bytes = [0; 32];
-        hex::decode_to_slice(text, &mut bytes).ok()?;
-        Some(Digest(bytes))
+        hex_text::decode(text).map(Digest)
     }
-}
-
-/// Writes up to 64 bytes in lower-case hexadecimal without allocating, because responses contain many digests.
-pub(crate) fn write_hex(bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    let mut text = [0; 128];
-    let text = text.get_mut(..2 * bytes.len()).ok_or(fmt::Error)?;
-    hex::encode_to_slice(bytes, text).map_err(|_| fmt::Error)?;
-    f.write_str(std::str::from_utf8(text).map_err(|_| fmt::Error)?)
 }
 
 /// SHA-256 over `gridseal/<kind>/v1\0` and `bytes`.
@@ -112,13 +103,13 @@ pub(crate) fn finish(hash: Sha256) -> Digest {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write_hex(&self.0, f)
+        hex_text::encode(&self.0, |text| f.write_str(text))
     }
 }
 
 impl fmt::Debug for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write_hex(&self.0, f)
+        hex_text::encode(&self.0, |text| f.write_str(text))
     }
 }
 
@@ -134,13 +125,12 @@ impl Canonical for Digest {
 
 impl serde::Serialize for Digest {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
+        hex_text::encode(&self.0, |text| serializer.serialize_str(text))
     }
 }
 
 impl<'de> serde::Deserialize<'de> for Digest {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = <String as serde::Deserialize>::deserialize(deserializer)?;
-        Digest::parse(&text).ok_or_else(|| serde::de::Error::custom("expected 64 hexadecimal digits"))
+        hex_text::deserialize(deserializer, "expected 64 hexadecimal digits").map(Digest)
     }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod checksum;
 pub mod digest;
+mod hex_text;
 pub mod jws;
 pub mod key;
 pub mod leaf_cache;

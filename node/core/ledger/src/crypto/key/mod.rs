@@ -3,7 +3,7 @@
 mod verified;
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::crypto::digest::write_hex;
+use crate::crypto::hex_text;
 use ed25519_dalek::{Signer as _, SigningKey, VerifyingKey};
 use std::cell::Cell;
 use std::fmt;
@@ -79,23 +79,21 @@ impl PublicKey {
 
     /// Reads 64 hexadecimal digits.
     pub fn parse(text: &str) -> Option<PublicKey> {
-        let mut bytes = [0; 32];
-        hex::decode_to_slice(text, &mut bytes).ok()?;
-        Some(PublicKey(bytes))
+        hex_text::decode(text).map(PublicKey)
     }
 }
 
 macro_rules! bytes_type {
-    ($t:ident, $n:literal, $what:literal) => {
+    ($t:ident, $what:literal) => {
         impl fmt::Display for $t {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write_hex(&self.0, f)
+                hex_text::encode(&self.0, |text| f.write_str(text))
             }
         }
 
         impl fmt::Debug for $t {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write_hex(&self.0, f)
+                hex_text::encode(&self.0, |text| f.write_str(text))
             }
         }
 
@@ -111,23 +109,19 @@ macro_rules! bytes_type {
 
         impl serde::Serialize for $t {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                serializer.collect_str(self)
+                hex_text::encode(&self.0, |text| serializer.serialize_str(text))
             }
         }
 
         impl<'de> serde::Deserialize<'de> for $t {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                let text = <String as serde::Deserialize>::deserialize(deserializer)?;
-                let mut bytes = [0; $n];
-                hex::decode_to_slice(&text, &mut bytes)
-                    .map_err(|_| serde::de::Error::custom(concat!("expected ", $what, " in hexadecimal")))?;
-                Ok($t(bytes))
+                hex_text::deserialize(deserializer, concat!("expected ", $what, " in hexadecimal")).map($t)
             }
         }
     };
 }
-bytes_type!(PublicKey, 32, "a key of 32 bytes");
-bytes_type!(Signature, 64, "a signature of 64 bytes");
+bytes_type!(PublicKey, "a key of 32 bytes");
+bytes_type!(Signature, "a signature of 64 bytes");
 
 #[cfg(test)]
 mod tests {
