@@ -1,5 +1,6 @@
 //! An epoch's table after it was read: a Parquet file of its own, or its rows of a [compact](super::group) table.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
@@ -209,10 +210,10 @@ fn base64(text: Option<&str>) -> io::Result<Vec<u8>> {
 }
 
 impl EpochPart {
-    fn of<T: Clone>(&self, columns: &Columns<T>, name: &str) -> io::Result<Vec<T>> {
+    fn of<'a, T: Clone>(&self, columns: &'a Columns<T>, name: &str) -> io::Result<Cow<'a, [T]>> {
         let values = columns.get(name).and_then(|column| column.get(self.rows.clone()));
         let values = values.ok_or_else(|| io::Error::other(format!("column `{name}` lacks values")))?;
-        Ok(values.to_vec())
+        Ok(Cow::Borrowed(values))
     }
 }
 
@@ -222,31 +223,31 @@ pub(super) enum EpochTable<'a> {
     Compact(&'a CompactTable, &'a EpochPart),
 }
 
-impl EpochTable<'_> {
-    pub(super) fn longs(&self, name: &str) -> io::Result<Vec<i64>> {
+impl<'a> EpochTable<'a> {
+    pub(super) fn longs(&self, name: &str) -> io::Result<Cow<'a, [i64]>> {
         match self {
-            EpochTable::Own(table) => table.longs(name),
+            EpochTable::Own(table) => table.longs(name).map(Cow::Owned),
             EpochTable::Compact(table, part) => part.of(&table.longs, name),
         }
     }
 
-    pub(super) fn numbers(&self, name: &str) -> io::Result<Vec<u32>> {
+    pub(super) fn numbers(&self, name: &str) -> io::Result<Cow<'a, [u32]>> {
         match self {
-            EpochTable::Own(table) => table.numbers(name),
+            EpochTable::Own(table) => table.numbers(name).map(Cow::Owned),
             EpochTable::Compact(table, part) => part.of(&table.numbers, name),
         }
     }
 
-    pub(super) fn texts(&self, name: &str) -> io::Result<Vec<Text>> {
+    pub(super) fn texts(&self, name: &str) -> io::Result<Cow<'a, [Text]>> {
         match self {
-            EpochTable::Own(table) => table.texts(name),
+            EpochTable::Own(table) => table.texts(name).map(Cow::Owned),
             EpochTable::Compact(table, part) => part.of(&table.texts, name),
         }
     }
 
-    pub(super) fn optional_texts(&self, name: &str) -> io::Result<Vec<Option<Text>>> {
+    pub(super) fn optional_texts(&self, name: &str) -> io::Result<Cow<'a, [Option<Text>]>> {
         match self {
-            EpochTable::Own(table) => table.optional_texts(name),
+            EpochTable::Own(table) => table.optional_texts(name).map(Cow::Owned),
             EpochTable::Compact(table, part) => part.of(&table.optional_texts, name),
         }
     }
@@ -258,9 +259,9 @@ impl EpochTable<'_> {
         }
     }
 
-    pub(super) fn optional_texts_in(&self, name: &str, group: usize) -> io::Result<Vec<Option<Text>>> {
+    pub(super) fn optional_texts_in(&self, name: &str, group: usize) -> io::Result<Cow<'a, [Option<Text>]>> {
         match self {
-            EpochTable::Own(table) => table.optional_texts_in(name, group),
+            EpochTable::Own(table) => table.optional_texts_in(name, group).map(Cow::Owned),
             EpochTable::Compact(..) => self.optional_texts(name),
         }
     }

@@ -9,7 +9,7 @@ use ledger::{AssetId, Epoch, Label, Ledger, Statement};
 use raft::AttachmentError;
 
 use super::content::Content;
-use super::pass::EpochData;
+use super::pass::{EpochData, Wanted};
 use super::{Archive, format};
 
 /// Assets, each with the epochs that are asked about, or that are found.
@@ -20,12 +20,14 @@ impl Archive {
     pub(crate) async fn estimated(&self, asked: &AssetEpochs) -> Result<AssetEpochs, AttachmentError> {
         let epochs: BTreeSet<Epoch> = asked.values().flatten().copied().collect();
         let mut found = AssetEpochs::new();
-        self.pass(Vec::from_iter(epochs), &mut |epoch, data| {
+        self.pass(Vec::from_iter(epochs), Wanted::Statements, &mut |epoch, data| {
             match data {
                 EpochData::Resident(ledger) => {
                     add(asked, epoch, &|asset| resident(ledger, asset, epoch), &mut found)
                 }
-                EpochData::Archived(tables) => self.add_archived(asked, epoch, tables, &mut found)?,
+                EpochData::Archived(tables) => {
+                    self.add_archived(asked, epoch, &tables.statements, &mut found)?
+                }
             }
             Ok(())
         })
@@ -41,7 +43,7 @@ impl Archive {
         found: &mut AssetEpochs,
     ) -> io::Result<()> {
         let mut rows = Vec::<(Row, Option<Label>)>::new();
-        for [statements, _] in contents.as_chunks::<2>().0 {
+        for statements in contents {
             rows.extend(format::rows(&statements.open("statements", epoch)?)?);
         }
         let mut places = BTreeMap::<u32, Vec<usize>>::new();

@@ -497,7 +497,8 @@ pub(super) fn nets(epoch: Epoch, statements: &[Content], asset: u32) -> io::Resu
         let table = content.open("statements", epoch)?;
         let from = table.numbers("from_number")?;
         let to = table.numbers("to_number")?;
-        for ((from, to), energy) in from.into_iter().zip(to).zip(table.longs("energy_wh")?) {
+        let energy = table.longs("energy_wh")?;
+        for ((&from, &to), &energy) in from.iter().zip(to.iter()).zip(energy.iter()) {
             if to == asset {
                 *nets.entry(from).or_default() += i128::from(energy);
             } else if from == asset {
@@ -508,7 +509,9 @@ pub(super) fn nets(epoch: Epoch, statements: &[Content], asset: u32) -> io::Resu
     Ok(nets)
 }
 
-pub(super) fn rows(table: &EpochTable<'_>) -> io::Result<impl Iterator<Item = (Row, Option<Label>)> + use<>> {
+pub(super) fn rows<'a>(
+    table: &EpochTable<'a>,
+) -> io::Result<impl Iterator<Item = (Row, Option<Label>)> + use<'a>> {
     let index = table.longs("index")?;
     let position = table.numbers("position")?;
     let from = table.numbers("from_number")?;
@@ -521,11 +524,7 @@ pub(super) fn rows(table: &EpochTable<'_>) -> io::Result<impl Iterator<Item = (R
     let mut labels = BTreeMap::new();
     let mut numbers = subject.iter();
     for group in 0..table.groups() {
-        for (label, number) in table
-            .optional_texts_in("label", group)?
-            .into_iter()
-            .zip(&mut numbers)
-        {
+        for (label, number) in table.optional_texts_in("label", group)?.iter().zip(&mut numbers) {
             if let Some(label) = label
                 && let Entry::Vacant(place) = labels.entry(*number)
             {

@@ -20,8 +20,7 @@ impl History for Archive {
         tokio::task::coop::consume_budget().await;
         let (resident, _held, tables) = {
             let ledger = self.view.read();
-            let tables = Source::all(&ledger, epoch).unwrap_or_default();
-            let tables: Vec<Source> = tables.into_iter().step_by(format::TABLES.len()).collect();
+            let tables = Source::statements(&ledger, epoch).unwrap_or_default();
             (ledger.resident_epoch(epoch), self.hold(&tables), tables)
         };
         let mut rows = EpochRows::of(resident);

@@ -159,7 +159,7 @@ impl Archive {
             let contents = table.texts("content")?;
             let blocks = table.longs("block")?;
             let places = table.numbers("leaf")?;
-            for (at, owner) in table.numbers("asset_number")?.into_iter().enumerate() {
+            for (at, &owner) in table.numbers("asset_number")?.iter().enumerate() {
                 let digest = Digest(digests[at].data().try_into().map_err(io::Error::other)?);
                 let index = blocks[at].cast_unsigned();
                 let leaf = places[at];

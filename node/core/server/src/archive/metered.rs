@@ -22,10 +22,9 @@ impl Archive {
         let (_held, tables) = {
             let ledger = self.view.read();
             let is_small = ledger.archived_bytes(epoch) <= Some(MOST_BYTES);
-            let Some(tables) = Source::all(&ledger, epoch).filter(|_| is_small) else {
+            let Some(tables) = Source::statements(&ledger, epoch).filter(|_| is_small) else {
                 return Ok(None);
             };
-            let tables: Vec<Source> = tables.into_iter().step_by(format::TABLES.len()).collect();
             (self.hold(&tables), tables)
         };
         let mut rows = Vec::new();

@@ -331,11 +331,11 @@ impl Archive {
     ) -> Result<(i128, i128), AttachmentError> {
         let (statements, number, held) = {
             let ledger = self.view.read();
-            let (Some(tables), Some(number)) = (Source::all(&ledger, epoch), ledger.asset_number(asset))
+            let Some((statements, number)) =
+                Source::statements(&ledger, epoch).zip(ledger.asset_number(asset))
             else {
                 return Ok(ledger.exchanged(epoch, asset));
             };
-            let statements: Vec<Source> = tables.into_iter().step_by(format::TABLES.len()).collect();
             let held = self.hold(&statements);
             (statements, number, held)
         };

@@ -17,7 +17,7 @@ use super::cap_history::{CapHistories, CapHistory, Moment};
 use super::content::Content;
 use super::journals::MOST_BYTES;
 use super::meter_history::{Booking, Days, MeterHistory, net_energy};
-use super::pass::EpochData;
+use super::pass::{ArchivedTables, EpochData, Wanted};
 use super::{Archive, format};
 use crate::base::epoch_set::EpochSet;
 
@@ -199,21 +199,21 @@ impl Observations {
         self.add_seals(epoch.get(), &seals);
     }
 
-    fn add_archived(&mut self, epoch: Epoch, tables: &[Content]) -> io::Result<()> {
+    fn add_archived(&mut self, epoch: Epoch, tables: &ArchivedTables) -> io::Result<()> {
         let mut bookings = Vec::new();
-        let mut found = Vec::new();
-        for [statements, seals] in tables.as_chunks::<2>().0 {
-            if !self.meters.is_empty() {
+        if !self.meters.is_empty() {
+            for statements in &tables.statements {
                 for (row, label) in format::rows(&statements.open("statements", epoch)?)? {
                     self.add_row(&mut bookings, &row, label.as_ref());
                 }
             }
-            if !self.owners.is_empty() {
-                found.extend(self.archived_seals(epoch, seals)?);
-            }
         }
-
         self.add_bookings(epoch.get(), bookings);
+
+        let mut found = Vec::new();
+        for seals in &tables.seals {
+            found.extend(self.archived_seals(epoch, seals)?);
+        }
         self.add_seals(epoch.get(), &found);
         Ok(())
     }
@@ -225,7 +225,7 @@ impl Observations {
         let leaves = table.numbers("leaf")?;
 
         let mut found = Vec::new();
-        for (row, asset) in table.numbers("asset_number")?.into_iter().enumerate() {
+        for (row, &asset) in table.numbers("asset_number")?.iter().enumerate() {
             if !self.sealed_assets.contains(&asset) {
                 continue;
             }
@@ -328,7 +328,13 @@ impl Archive {
     /// Adds all epochs of the window.
     pub(crate) async fn observe(&self, observations: &mut Observations) -> Result<(), AttachmentError> {
         let epochs = observations.booked.clone();
-        self.pass(epochs, &mut |epoch, data| {
+        let wanted = if observations.owners.is_empty() {
+            Wanted::Statements
+        } else {
+            Wanted::StatementsAndSeals
+        };
+
+        self.pass(epochs, wanted, &mut |epoch, data| {
             match data {
                 EpochData::Resident(ledger) => observations.add_resident(ledger, epoch),
                 EpochData::Archived(tables) => observations.add_archived(epoch, tables)?,

@@ -8,6 +8,7 @@ use raft::{Attachment, AttachmentError, AttachmentReader, Attachments};
 
 use super::compact_cache::CompactCache;
 use super::content::Content;
+use super::format::TABLES;
 
 /// The location of one table of an archived epoch.
 #[derive(Clone)]
@@ -47,6 +48,12 @@ impl Source {
                 .map(source)
                 .collect(),
         )
+    }
+
+    /// Like [`Source::all`], but only the tables of statements. Those of seals are several times as large.
+    pub(super) fn statements(ledger: &Ledger, epoch: Epoch) -> Option<Vec<Source>> {
+        let tables = Source::all(ledger, epoch)?;
+        Some(tables.into_iter().step_by(TABLES.len()).collect())
     }
 
     /// Identifies the table's content, together with the epoch.
