@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use http_body_util::{BodyExt as _, Full};
-use hyper::body::Bytes;
+use hyper::body::{Body as _, Bytes};
 use hyper::{Request, Uri};
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::TokioExecutor;
@@ -26,6 +26,8 @@ const AVOID: Duration = Duration::from_secs(60);
 const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its encoded size.
 const MAX_VALUES: usize = 100_000;
+/// The most memory that is reserved on the strength of a response's announced length, unless its size is limited.
+const MAX_RESERVED_BYTES: usize = 256 << 20;
 
 pub(crate) enum SendError {
     /// No connection could be opened, so nothing was sent.
@@ -149,7 +151,8 @@ impl Endpoint {
         *self.silent_at.lock() = None;
 
         let (head, mut coming) = response.into_parts();
-        let mut body = BytesMut::new();
+        let announced = usize::try_from(coming.size_hint().lower()).unwrap_or(usize::MAX);
+        let mut body = BytesMut::with_capacity(announced.min(self.limit.unwrap_or(MAX_RESERVED_BYTES)));
         while let Some(frame) = timeout(patience, coming.frame())
             .await
             .map_err(|_| silent(patience))?

@@ -190,29 +190,27 @@ fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result
     if !text.trim_start().starts_with(['{', '[']) {
         return Ok(());
     }
+
     let mut documents = 0;
     let mut containers = 0;
     let mut values = 0;
     let mut depth = 0_u64;
-    let mut in_string = false;
-    let mut bytes = text.bytes();
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'"' => in_string = !in_string,
-            b'\\' => drop(bytes.next()),
-            _ if in_string => continue,
-            b'{' | b'[' if depth == 0 => {
+    let mut rest = text.chars();
+    while let Some(character) = rest.next() {
+        match character {
+            '"' => rest = after_string(rest.as_str()).chars(),
+            '{' | '[' if depth == 0 => {
                 documents += 1;
                 containers = 1;
                 values = 0;
                 depth = 1;
             }
-            b'{' | b'[' => {
+            '{' | '[' => {
                 containers += 1;
                 depth += 1;
             }
-            b'}' | b']' => depth = depth.saturating_sub(1),
-            b',' => values += 1,
+            '}' | ']' => depth = depth.saturating_sub(1),
+            ',' => values += 1,
             _ => continue,
         }
         if documents > most || containers > max_containers || values > 8 * most {
@@ -226,6 +224,18 @@ fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result
         }
     }
     Ok(())
+}
+
+/// What follows the quote that ends a string. Most of a proof is strings, so they are searched instead of read one character at a time.
+fn after_string(mut rest: &str) -> &str {
+    while let Some((inside, after)) = rest.split_once('"') {
+        let backslashes = inside.bytes().rev().take_while(|byte| *byte == b'\\').count();
+        if backslashes % 2 == 0 {
+            return after;
+        }
+        rest = after;
+    }
+    ""
 }
 
 #[cfg(test)]

@@ -230,8 +230,21 @@ impl Proof {
 
     /// Serializes the proof as the JSON text of a proof file.
     pub fn to_json(&self) -> String {
-        // No part of it can fail to serialize.
-        serde_json::to_string(self).unwrap_or_default()
+        let mut json = Vec::with_capacity(self.estimated_bytes());
+        // No part of it can fail to serialize, and the result is UTF-8.
+        let _ = serde_json::to_writer(&mut json, self);
+        String::from_utf8(json).unwrap_or_default()
+    }
+
+    /// A length that its JSON rarely exceeds. Growing the text of a year would take as long as writing it.
+    fn estimated_bytes(&self) -> usize {
+        const EPOCH_BYTES: usize = 1_500;
+        const STATEMENT_BYTES: usize = 200;
+
+        let own = self.epochs.len() * EPOCH_BYTES + self.statements().count() * STATEMENT_BYTES;
+        let earlier = self.since.as_ref().map(|since| &since.earlier);
+        let others = earlier.into_iter().chain(self.corrected());
+        own + others.map(Proof::estimated_bytes).sum::<usize>()
     }
 
     /// The proof of the other period whose corrections this bill carries.
