@@ -76,6 +76,7 @@ ACTIONS = {
     44: "market:str assets:str*",
     45: "totals:settlement* flows:str?*",
     46: "contract:str new_id:str price:int energy:int valid_from:int? drop_later:bool",
+    47: "first:int last:int",
 }
 
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checkers::oracle::comparison::Payload;
 use ledger::base::units::Epoch;
 use ledger::model::roster::{Row, roster_id};
-use ledger::{Action, AssetId, Body, Digest, Entry, Envelope, Genesis, ROOT, RosterBatch};
+use ledger::{Action, AssetId, Body, Digest, Entry, Envelope, EpochRange, Genesis, ROOT, RosterBatch};
 
 use crate::actions::ActionGenerator;
 use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};
@@ -139,6 +139,7 @@ impl Log {
         for _ in 0..=self.rng.below(3) {
             let (action, auditor) = self.generator.action(&mut self.rng);
             let action = self.with_metadata(action);
+            let action = self.with_later_epochs(action);
             let envelope = match auditor {
                 None => self.cluster.envelope(action),
                 Some(auditor) => self.cluster.signed(&key(AUDITORS[auditor]), action),
@@ -204,6 +205,22 @@ impl Log {
                     rule: rule.filter(|_| self.rng.chance(80)),
                     metadata: (0..self.rng.below(3)).map(|_| field(&mut self.rng)).collect(),
                 }
+            }
+            other => other,
+        }
+    }
+
+    /// Turns some seals of a whole epoch into seals of a range, which is occasionally invalid.
+    pub(crate) fn with_later_epochs(&self, action: Action) -> Action {
+        const FURTHER_EPOCHS: [u64; 7] = [1, 2, 1, 0, 3, 1, EpochRange::MAX_EPOCHS];
+
+        let count = self.sent.len();
+        match action {
+            Action::SealEpoch { epoch, under: None } if count.is_multiple_of(4) => {
+                let further = FURTHER_EPOCHS[count % FURTHER_EPOCHS.len()];
+                let last = Epoch::new(epoch.get() + further).expect("small");
+                let range = EpochRange { first: epoch, last };
+                Action::SealEpochs { range }
             }
             other => other,
         }

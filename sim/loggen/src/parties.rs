@@ -216,7 +216,7 @@ impl Parties {
             95 => return self.log.attest(),
             _ => return self.tick(),
         };
-        self.submit(action);
+        self.submit(self.log.with_later_epochs(action));
     }
 
     /// Generates an action of rules 3, or an undated change that they may defer.

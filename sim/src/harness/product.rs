@@ -347,6 +347,13 @@ fn code(refusal: &Refusal) -> String {
     }
 }
 
+fn held_codes(held: &[ledger::log::outcome::Held]) -> Vec<(String, String)> {
+    let codes = held
+        .iter()
+        .map(|held| (held.asset.to_string(), code(&held.refusal)));
+    codes.collect()
+}
+
 /// An outcome in the words of the oracle. The two are compared as text.
 fn answer_of(outcome: &Outcome) -> String {
     match outcome {
@@ -361,11 +368,10 @@ fn answer_of(outcome: &Outcome) -> String {
         Outcome::Sealed { seal, .. } => format!("sealed: {seal}"),
         Outcome::EpochSealed { seals, held, .. } => {
             let seals: Vec<String> = seals.iter().map(ToString::to_string).collect();
-            let held: Vec<(String, String)> = held
-                .iter()
-                .map(|held| (held.asset.to_string(), code(&held.refusal)))
-                .collect();
-            format!("sealed: {seals:?}, held: {held:?}")
+            format!("sealed: {seals:?}, held: {:?}", held_codes(held))
+        }
+        Outcome::EpochsSealed { seals, held, .. } => {
+            format!("seals by epoch: {seals:?}, held: {:?}", held_codes(held))
         }
         Outcome::Approved { approvals, .. } => format!("approved: {approvals}"),
         Outcome::AssetFrom { valid_from, .. }

@@ -43,6 +43,8 @@ pub use log::action::Action;
 pub use log::batch::{AssetUpsert, NewContract};
 pub use log::entry::{Body, Entry};
 pub use log::envelope::{Envelope, EnvelopeRef, Nonce};
+#[doc(hidden)]
+pub use log::epoch_range::EpochRange;
 pub use log::event::Event;
 pub use log::genesis::Genesis;
 pub use log::outcome::Outcome;

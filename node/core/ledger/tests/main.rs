@@ -13,6 +13,7 @@ mod checkpoints;
 mod common;
 mod consent;
 mod empty_blocks;
+mod epoch_ranges;
 mod generations;
 mod hashing;
 mod marked_totals;

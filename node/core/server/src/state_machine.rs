@@ -11,9 +11,7 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use ledger::checkpoint::RULES as CHECKPOINT_RULES;
 use ledger::state::ledger::CheckedEpochs;
-use ledger::{
-    Action, Applied, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, NodeId, Outcome, Refusal,
-};
+use ledger::{Applied, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, NodeId, Outcome, Refusal};
 use parking_lot::RwLock;
 use raft::{
     Attachments, BoxFuture, Capture, Committed, Payload, Position, RestoreError, SnapshotVerifier,
@@ -582,10 +580,7 @@ fn envelopes_of(entry: &Entry) -> &[Envelope] {
 fn sealed_epochs(entry: &Entry) -> impl Iterator<Item = Epoch> {
     envelopes_of(entry)
         .iter()
-        .filter_map(|envelope| match envelope.action {
-            Action::SealEpoch { epoch, .. } => Some(epoch),
-            _ => None,
-        })
+        .flat_map(|envelope| envelope.action.epochs_to_seal())
 }
 
 #[cfg(test)]
@@ -594,7 +589,7 @@ mod tests {
     use ledger::base::canonical::Canonical as _;
     use ledger::checkpoint::{Anchor, Certificate};
     use ledger::log::block::{Attestation, Header};
-    use ledger::{Genesis, PublicKey, Timestamp};
+    use ledger::{Action, Genesis, PublicKey, Timestamp};
     use raft::FileDisk;
 
     use super::*;

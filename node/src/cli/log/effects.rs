@@ -1,11 +1,13 @@
 //! Finds what one action did. An entry can hold many actions, and has one list of events for all of them.
 
 use ledger::log::event::Sealed;
+use ledger::log::outcome::Held;
 use ledger::{Action, Applied, EnvelopeResult, Event, Ledger, Outcome, Statement};
 
 /// An action with its results.
 pub(super) struct Effects<'a> {
     pub(super) action: &'a Action,
+    /// One of the entry's answers.
     pub(super) result: &'a EnvelopeResult,
     pub(super) applied: &'a Applied,
     /// The state after the whole entry.
@@ -20,33 +22,32 @@ impl<'a> Effects<'a> {
 
     /// Whether it asked to seal an epoch in which there was nothing to seal.
     pub(super) fn is_empty_seal(&self) -> bool {
-        matches!(&self.result.outcome, Outcome::EpochSealed { seals, held, .. } if seals.is_empty() && held.is_empty())
+        let outcome = &self.result.outcome;
+        held_by(outcome).is_some_and(<[Held]>::is_empty) && seal_count(outcome) == 0
+    }
+
+    /// The assets that it left open, if it sealed whole epochs.
+    pub(super) fn held(&self) -> Option<&'a [Held]> {
+        held_by(self.outcome()?)
     }
 
     pub(super) fn seals(&self) -> Vec<&'a Sealed> {
-        let made = match self.outcome() {
-            Some(Outcome::Sealed { seal, .. }) => vec![seal],
-            Some(Outcome::EpochSealed { seals, .. }) => seals.iter().collect(),
-            Some(Outcome::Settled { autoseals, .. }) => {
-                autoseals.iter().flat_map(|autoseal| &autoseal.result).collect()
-            }
-            _ => Vec::new(),
-        };
-        let Some(first) = made.first() else {
+        let made = self.outcome().map_or(0, seal_count);
+        if made == 0 {
             return Vec::new();
-        };
+        }
 
-        // The seals of one action follow each other.
+        // The entry's seals have the order of its actions.
+        let answers = self.applied.answers.iter();
+        let earlier = answers.take_while(|answer| !std::ptr::eq(*answer, self.result));
+        let earlier = earlier.filter(|answer| !answer.duplicate);
+        let skipped = earlier.map(|answer| seal_count(&answer.outcome)).sum();
+
         let all = self.applied.events.iter().filter_map(|event| match event {
             Event::Sealed(sealed) => Some(&**sealed),
             _ => None,
         });
-        let is_first = |Sealed { seal, .. }: &Sealed| {
-            seal.asset == first.asset && seal.epoch == first.epoch && seal.version == first.version
-        };
-        all.skip_while(|sealed| !is_first(sealed))
-            .take(made.len())
-            .collect()
+        all.skip(skipped).take(made).collect()
     }
 
     /// The statement of a single added value. Only that shows its direction, which depends on the meter.
@@ -66,5 +67,23 @@ impl<'a> Effects<'a> {
         self.ledger
             .booked(settlements.first()?.epoch, index, first, 1)
             .next()
+    }
+}
+
+fn seal_count(outcome: &Outcome) -> usize {
+    match outcome {
+        Outcome::Sealed { .. } => 1,
+        Outcome::EpochSealed { seals, .. } => seals.len(),
+        Outcome::EpochsSealed { seals, .. } => seals.iter().map(|count| *count as usize).sum(),
+        Outcome::Settled { autoseals, .. } => autoseals.iter().flat_map(|autoseal| &autoseal.result).count(),
+        _ => 0,
+    }
+}
+
+/// `None` unless the outcome is that of sealing whole epochs.
+fn held_by(outcome: &Outcome) -> Option<&[Held]> {
+    match outcome {
+        Outcome::EpochSealed { held, .. } | Outcome::EpochsSealed { held, .. } => Some(held),
+        _ => None,
     }
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use ledger::market::Cleared;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::Terms;
-use ledger::{Action, AssetId, ContractId, Epoch, Ledger, Outcome};
+use ledger::{Action, AssetId, ContractId, Epoch, Ledger};
 use protocol::input::ids::normalized;
 
 use super::effects::Effects;
@@ -75,7 +75,7 @@ fn concerns_asset(effects: &Effects<'_>, asset: &AssetId) -> bool {
     if names_asset(action, ledger, asset) || named.any(|contract| is_side(&contract.terms, asset)) {
         return true;
     }
-    if let Some(Outcome::EpochSealed { held, .. }) = effects.outcome()
+    if let Some(held) = effects.held()
         && held.iter().any(|held| held.asset == *asset)
     {
         return true;
@@ -168,7 +168,8 @@ fn names_asset(action: &Action, ledger: &Ledger, wanted: &AssetId) -> bool {
         | Action::ExchangeMeter { meter: asset, .. }
         | Action::OpenMarket { market: asset, .. }
         | Action::CloseMarket { market: asset } => asset == wanted,
-        Action::ChangeContract { .. }
+        Action::SealEpochs { .. }
+        | Action::ChangeContract { .. }
         | Action::ChangeContractFrom { .. }
         | Action::ConfirmContract { .. }
         | Action::ReplaceContract { .. }

@@ -64,6 +64,11 @@ impl Wording<'_> {
                 self.additions(&Batch::of_roster(batch, self.ledger), effects)
             ),
             Action::SealEpoch { epoch, under: None } => format!("Seal {}.", self.start(epoch.get())),
+            Action::SealEpochs { range } => format!(
+                "Seal from {} until {}.",
+                self.start(range.first.get()),
+                self.start(range.last.get() + 1)
+            ),
             Action::SealEpoch {
                 epoch,
                 under: Some(asset),
@@ -241,10 +246,12 @@ impl Wording<'_> {
                 "Without more signatures, it applies from {}.",
                 self.start(valid_from.get())
             ),
-            Outcome::EpochSealed { held, .. } if !held.is_empty() => {
+            Outcome::EpochSealed { held, .. } | Outcome::EpochsSealed { held, .. } if !held.is_empty() => {
                 format!("{} Held {}.", sealing(effects), counted(held.len(), "asset"))
             }
-            Outcome::EpochSealed { .. } | Outcome::Sealed { .. } => sealing(effects),
+            Outcome::EpochSealed { .. } | Outcome::EpochsSealed { .. } | Outcome::Sealed { .. } => {
+                sealing(effects)
+            }
             Outcome::Settled { autoseals, .. } if !autoseals.is_empty() => sealing(effects),
             _ => return None,
         })

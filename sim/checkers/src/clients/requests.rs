@@ -88,6 +88,11 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         Action::SealEpoch { epoch, under } => {
             field_mismatch(request, [("epoch", json!(epoch)), ("under", json!(under))])
         }
+        Action::SealEpochs { first, last } => {
+            let requested = request["epochs"].as_array().map_or(&[][..], Vec::as_slice);
+            let invented = (*first..=*last).find(|epoch| !requested.contains(&json!(epoch)));
+            mismatch("epochs that weren't requested", &None, &invented)
+        }
         Action::SetAuditRule {
             asset,
             approvals,

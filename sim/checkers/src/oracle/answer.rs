@@ -41,6 +41,8 @@ pub enum Answer {
     Pending(Vec<String>, usize),
     /// The action is deferred to this epoch. The operators of these assets can bring it forward by signing.
     Deferred(Vec<String>, u64),
+    /// A range of epochs was sealed: the seals of each epoch that had its turn, and the held assets of the last one.
+    Epochs(Vec<Vec<Seal>>, Vec<(String, String)>),
 }
 
 impl Answer {
@@ -82,6 +84,7 @@ impl Answer {
         match self {
             Answer::Sealed(seal) => vec![seal],
             Answer::Epoch(seals, _) => seals.iter().collect(),
+            Answer::Epochs(seals, _) => seals.iter().flatten().collect(),
             Answer::Settled(autoseals) => autoseals.iter().flatten().collect(),
             _ => Vec::new(),
         }
@@ -132,6 +135,10 @@ impl fmt::Display for Answer {
             Answer::Epoch(seals, held) => {
                 let seals: Vec<String> = seals.iter().map(seal_name).collect();
                 write!(f, "sealed: {seals:?}, held: {held:?}")
+            }
+            Answer::Epochs(seals, held) => {
+                let counts: Vec<usize> = seals.iter().map(Vec::len).collect();
+                write!(f, "seals by epoch: {counts:?}, held: {held:?}")
             }
             Answer::Deferred(parties, from) => write!(f, "pending: {parties:?} or from {from}"),
             Answer::Approved(approvals) => write!(f, "approved: {approvals}"),
@@ -250,6 +257,7 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
         Action::SealEpoch { epoch, under } => oracle
             .seal_epoch(*epoch, under.as_deref())
             .map_or_else(Answer::Refused, |(seals, held)| Answer::Epoch(seals, held)),
+        Action::SealEpochs { first, last } => seal_range(oracle, *first, *last),
         Action::SetAuditRule {
             asset,
             approvals,
@@ -368,6 +376,30 @@ fn settle(oracle: &mut Oracle, settlements: &[Settlement]) -> Answer {
             })
             .collect(),
     )
+}
+
+/// The epochs of a `SealEpochs`; `None` if the range is invalid.
+pub(super) fn range_to_seal(first: u64, last: u64) -> Option<std::ops::RangeInclusive<u64>> {
+    (first <= last && last - first < 64).then_some(first..=last)
+}
+
+fn seal_range(oracle: &mut Oracle, first: u64, last: u64) -> Answer {
+    let Some(epochs) = range_to_seal(first, last) else {
+        return Answer::Refused("out_of_range".to_owned());
+    };
+
+    let mut by_epoch = Vec::new();
+    for epoch in epochs {
+        let (seals, held) = match oracle.seal_epoch(epoch, None) {
+            Ok(sealed) => sealed,
+            Err(code) => return Answer::Refused(code),
+        };
+        by_epoch.push(seals);
+        if !held.is_empty() || by_epoch.iter().flatten().count() >= 256 {
+            return Answer::Epochs(by_epoch, held);
+        }
+    }
+    Answer::Epochs(by_epoch, Vec::new())
 }
 
 fn approve(oracle: &mut Oracle, asset: &str, epoch: u64, signer: &Key) -> Answer {

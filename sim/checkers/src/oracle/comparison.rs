@@ -318,10 +318,21 @@ impl<S: Subject> Comparison<S> {
         let seals_epoch = |answered: &book::Answered| {
             !answered.duplicate && matches!(&answered.answer, Answer::Epoch(seals, _) if !seals.is_empty())
         };
-        if applied
-            .answers
-            .windows(2)
-            .any(|pair| pair.iter().all(seals_epoch))
+        let seals_range = |answered: &book::Answered| match &answered.answer {
+            Answer::Epochs(seals, _) if !answered.duplicate => {
+                seals.iter().filter(|own| !own.is_empty()).count() > 1
+            }
+            _ => false,
+        };
+        let has_range = applied.answers.iter().any(seals_range);
+        if has_range {
+            self.count("several epochs sealed by one action");
+        }
+        if has_range
+            || applied
+                .answers
+                .windows(2)
+                .any(|pair| pair.iter().all(seals_epoch))
         {
             self.count("a block shared by whole epochs");
         }
@@ -364,7 +375,7 @@ impl<S: Subject> Comparison<S> {
                     });
                 }
             }
-            if let Answer::Epoch(_, held) = &answered.answer
+            if let Answer::Epoch(_, held) | Answer::Epochs(_, held) = &answered.answer
                 && !held.is_empty()
             {
                 self.count("an asset held back");

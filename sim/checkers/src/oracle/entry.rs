@@ -178,6 +178,10 @@ pub enum Action {
         epoch: u64,
         under: Option<String>,
     },
+    SealEpochs {
+        first: u64,
+        last: u64,
+    },
     SetAuditRule {
         asset: String,
         approvals: u64,
@@ -427,6 +431,7 @@ impl Reader<'_> {
         let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
         let needs_version_4 = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
         let expected = match &body {
+            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 47) => 9,
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 46) => 8,
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 44) => 7,
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 39) => 6,
@@ -653,6 +658,10 @@ impl Reader<'_> {
                 valid_from: self.option(Self::uint)?,
                 drop_later: self.flag()?,
             }),
+            47 => Action::SealEpochs {
+                first: self.uint()?,
+                last: self.uint()?,
+            },
             _ => return None,
         })
     }

@@ -111,6 +111,7 @@ fn gate_the_oracle_and_the_product_agree_on_generated_logs() {
         "a contract skipped: below its least load",
         "a contract skipped: nothing to trade",
         "an asset held back",
+        "several epochs sealed by one action",
         "an expired envelope",
         "a nonce used twice",
         "a forged envelope",

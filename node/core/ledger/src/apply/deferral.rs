@@ -60,6 +60,7 @@ fn subjects<'a>(action: &'a Action, all: &'a Contracts) -> BTreeSet<Subject<'a>>
         | Action::Seal { .. }
         | Action::Correct { .. }
         | Action::SealEpoch { .. }
+        | Action::SealEpochs { .. }
         | Action::SetAuditRule { .. }
         | Action::Approve { .. }
         | Action::RegisterNode { .. }

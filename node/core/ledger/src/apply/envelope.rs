@@ -58,6 +58,10 @@ impl Ledger {
             if matches!(envelope.action, Action::ReplaceContract { .. }) && !self.replacements.in_use {
                 self.replacements.in_use = true;
             }
+            // The same holds for a range's outcome. Only the snapshots of a compact archive tell them so by their version.
+            if matches!(envelope.action, Action::SealEpochs { .. }) {
+                self.compact_since.get_or_insert(work.index);
+            }
         }
 
         work.record(ENVELOPE_RESULT_TAG, |out| {

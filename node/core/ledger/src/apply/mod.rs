@@ -446,6 +446,7 @@ impl Ledger {
                 .correct(work, asset, *epoch)
                 .map(|seal| Outcome::Sealed { index, seal }),
             Action::SealEpoch { epoch, under } => self.seal_epoch(work, *epoch, under.as_ref()),
+            Action::SealEpochs { range } => self.seal_epochs(work, *range),
             Action::SetAuditRule {
                 asset,
                 approvals,

@@ -4,9 +4,10 @@
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::crypto::key::PublicKey;
+use crate::log::epoch_range::EpochRange;
 use crate::log::event::Event;
 use crate::log::genesis::Genesis;
-use crate::log::outcome::Outcome;
+use crate::log::outcome::{Held, Outcome};
 use crate::log::refusal::Refusal;
 use crate::log::voters::NodeId;
 use crate::model::asset::{AssetId, Handle, ROOT, ROOT_HANDLE};
@@ -196,14 +197,69 @@ impl Ledger {
             },
         };
 
+        let (seals, held) = self.seal_scope(work, epoch, scope.as_ref())?;
+        Ok(Outcome::EpochSealed {
+            index: work.index,
+            seals: seals.into(),
+            held,
+        })
+    }
+
+    /// Seals a range's epochs in turn, until one has held assets or the block is full.
+    pub(super) fn seal_epochs(
+        &mut self,
+        work: &mut ApplyContext,
+        range: EpochRange,
+    ) -> Result<Outcome, Refusal> {
+        if !range.is_valid() {
+            return Err(Refusal::OutOfRange {
+                figure: "the number of epochs".to_owned(),
+            });
+        }
+
+        let mut counts = Vec::new();
+        let mut total = 0;
+        let mut last_held = Vec::new();
+        for epoch in range.epochs() {
+            let (seals, held) = match self.seal_scope(work, epoch, None) {
+                Ok(sealed) => sealed,
+                Err(refusal) if counts.is_empty() => return Err(refusal),
+                // A refused action must have no effect, so the earlier epochs count as a success.
+                Err(_) => break,
+            };
+
+            // An epoch can't have more seals than a block has leaves, whose number is a `u32`.
+            counts.push(u32::try_from(seals.len()).unwrap_or(u32::MAX));
+            total += seals.len();
+            last_held = held;
+            if total >= EpochRange::MAX_SEALS || !last_held.is_empty() {
+                break;
+            }
+        }
+
+        Ok(Outcome::EpochsSealed {
+            index: work.index,
+            range,
+            seals: counts,
+            held: last_held,
+        })
+    }
+
+    /// Seals the open journals of these assets in an epoch, or of all.
+    fn seal_scope(
+        &mut self,
+        work: &mut ApplyContext,
+        epoch: Epoch,
+        scope: Option<&BTreeSet<Handle>>,
+    ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
         let (seals, held) = match self.rules_of(epoch) {
-            Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
+            Rules::One => self.seal_epoch_v1(work, epoch, scope),
             Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
-                self.seal_epoch_v2(work, epoch, scope.as_ref())?
+                self.seal_epoch_v2(work, epoch, scope)?
             }
         };
 
-        match &scope {
+        match scope {
             None => self.seal_progress.sealed_whole(epoch, &held),
             Some(scope) => {
                 let is_in_scope = |id: &AssetId| {
@@ -214,11 +270,6 @@ impl Ledger {
                 self.seal_progress.sealed_part(epoch, is_in_scope, &held);
             }
         }
-
-        Ok(Outcome::EpochSealed {
-            index: work.index,
-            seals: seals.into(),
-            held,
-        })
+        Ok((seals, held))
     }
 }

@@ -5,6 +5,7 @@ use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::crypto::digest::{Digest, digest_one, write_domain};
 use crate::crypto::key::PublicKey;
 use crate::log::batch::{AssetUpsert, NewContract};
+use crate::log::epoch_range::EpochRange;
 use crate::log::voters::{NodeId, Voter};
 use crate::market::{MarketTerms, OrderList};
 use crate::model::allowance::Allowance;
@@ -243,6 +244,9 @@ pub enum Action {
     SuspendMembers { market: AssetId, assets: Vec<AssetId> },
     /// Under rules 3: gives a PPA a new price and energy from an epoch on, as its next version.
     ReplaceContract { replacement: Replacement },
+    /// Seals all open journals of consecutive epochs, one epoch after the other.
+    #[doc(hidden)]
+    SealEpochs { range: EpochRange },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
@@ -263,6 +267,9 @@ pub const RULES_5_VERSION: u8 = 7;
 /// The entry version of [`Action::ReplaceContract`]. All members must support it before the first one is proposed.
 #[doc(hidden)]
 pub const REPLACEMENT_VERSION: u8 = 8;
+
+/// The entry version of [`Action::SealEpochs`]. The switch to compact archive tables has it too.
+pub(crate) const EPOCH_RANGE_VERSION: u8 = 9;
 
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
@@ -326,6 +333,17 @@ impl Action {
         }
     }
 
+    /// The epochs that an [`Action::SealEpoch`] or [`Action::SealEpochs`] names. Other actions have none.
+    #[doc(hidden)]
+    pub fn epochs_to_seal(&self) -> impl Iterator<Item = Epoch> + use<> {
+        let range = match self {
+            Action::SealEpoch { epoch, .. } => Some(EpochRange::of(*epoch)),
+            Action::SealEpochs { range } => Some(*range),
+            _ => None,
+        };
+        range.into_iter().flat_map(EpochRange::epochs)
+    }
+
     /// The digest of the action's canonical bytes, which identifies it while it is pending.
     pub fn digest(&self) -> Digest {
         digest_one(|out| self.write_preimage(out))
@@ -386,4 +404,5 @@ canonical_enum!(Action {
     44 => SuspendMembers { market, assets },
     45 => SetMarkedTotals { totals, flows },
     46 => ReplaceContract { replacement },
+    47 => SealEpochs { range },
 });

@@ -1,8 +1,8 @@
 //! The properties of each action, in tables without a wildcard, so that a new action doesn't compile until it has its rows.
 
 use crate::log::action::{
-    ACCESS_VERSION, Action, BATCH_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION, RULES_5_VERSION,
-    SAFEGUARDS_VERSION,
+    ACCESS_VERSION, Action, BATCH_VERSION, EPOCH_RANGE_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION,
+    RULES_5_VERSION, SAFEGUARDS_VERSION,
 };
 use crate::model::contract::{Delivery, LAST_PRIORITY};
 use crate::model::record::Record;
@@ -68,6 +68,7 @@ impl Action {
             | Action::SetOrders { .. } => (LIMITS_VERSION, 4, false),
             Action::SuspendMembers { .. } => (RULES_5_VERSION, 5, false),
             Action::ReplaceContract { .. } => (REPLACEMENT_VERSION, 3, false),
+            Action::SealEpochs { .. } => (EPOCH_RANGE_VERSION, 1, false),
         };
         Properties {
             version,
@@ -122,6 +123,7 @@ impl Action {
             | Action::Seal { .. }
             | Action::Correct { .. }
             | Action::SealEpoch { .. }
+            | Action::SealEpochs { .. }
             | Action::SetAuditRule { .. }
             | Action::Approve { .. }
             | Action::RegisterNode { .. }

@@ -7,6 +7,7 @@ pub mod block;
 pub(crate) mod chain;
 pub mod entry;
 pub mod envelope;
+pub(crate) mod epoch_range;
 pub mod event;
 pub mod generation;
 pub mod genesis;

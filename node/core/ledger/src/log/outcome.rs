@@ -4,6 +4,7 @@
 use crate::base::canonical::{canonical_enum, canonical_struct};
 use crate::base::units::Epoch;
 use crate::crypto::digest::{ClusterId, Digest};
+use crate::log::epoch_range::EpochRange;
 use crate::log::refusal::Refusal;
 use crate::model::asset::AssetId;
 use crate::model::contract::Contract;
@@ -155,6 +156,17 @@ pub enum Outcome {
     },
     /// A market's terms were set or removed from an epoch on.
     Market { index: u64, valid_from: Epoch },
+    /// The first epochs of a range were sealed, usually all of them.
+    #[doc(hidden)]
+    EpochsSealed {
+        index: u64,
+        /// The range that was asked for.
+        range: EpochRange,
+        /// The number of seals in each epoch that had its turn.
+        seals: Vec<u32>,
+        /// The assets that remain open in the last of these epochs.
+        held: Vec<Held>,
+    },
 }
 
 canonical_enum!(Outcome {
@@ -181,6 +193,7 @@ canonical_enum!(Outcome {
     20 => Pending { index, action, missing },
     21 => Deferred { index, action, valid_from, missing },
     22 => Market { index, valid_from },
+    23 => EpochsSealed { index, range, seals, held },
 });
 
 impl Outcome {
@@ -203,6 +216,7 @@ impl Outcome {
             | Outcome::Settled { index, .. }
             | Outcome::Sealed { index, .. }
             | Outcome::EpochSealed { index, .. }
+            | Outcome::EpochsSealed { index, .. }
             | Outcome::AuditRule { index }
             | Outcome::Approved { index, .. }
             | Outcome::Node { index }

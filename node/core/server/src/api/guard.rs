@@ -233,6 +233,7 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
             }
             true
         }
+        Outcome::EpochsSealed { .. } => reader.reads_all(&ledger),
         Outcome::Sealed { seal, .. } => reads(&seal.asset),
         Outcome::Contract { contract, .. } | Outcome::ContractFrom { contract, .. } => {
             reader.reads_contract(&ledger, &contract.terms)

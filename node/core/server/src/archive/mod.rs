@@ -37,7 +37,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::Bytes;
-use ledger::state::archive::{ArchiveFile, ArchivedEpoch};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy};
 use ledger::{AssetId, ClusterId, Digest, Epoch, Ledger};
 use parking_lot::{Mutex, RwLock};
 use raft::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments, BoxFuture};
@@ -181,6 +181,10 @@ impl Archive {
         &self.attachments
     }
 
+    pub(crate) fn policy(&self) -> EvictionPolicy {
+        self.limits.policy()
+    }
+
     /// The current statistics.
     pub(crate) fn status(&self) -> ArchiveStatus {
         let (damaged, mended) = self.attachments.health();
@@ -207,7 +211,7 @@ impl Archive {
 
     /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ between nodes.
     pub(crate) fn plan(&self, ledger: &mut Ledger) {
-        if ledger.plan_archive(&self.limits.policy()) {
+        if ledger.plan_archive(&self.policy()) {
             self.planned.store(true, Ordering::Release);
         }
     }

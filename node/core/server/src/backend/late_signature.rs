@@ -105,6 +105,7 @@ fn guard(action: &Action) -> Guard<'_> {
         | Action::Seal { .. }
         | Action::Correct { .. }
         | Action::SealEpoch { .. }
+        | Action::SealEpochs { .. }
         | Action::Approve { .. }
         | Action::KnowRules { .. }
         | Action::Withdraw { .. }

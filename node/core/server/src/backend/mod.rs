@@ -18,6 +18,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use ledger::log::generation::Lineage;
+use ledger::state::archive::EvictionPolicy;
 use ledger::{
     Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, Outcome, PublicKey, Signature, Statement,
     Timestamp,
@@ -45,6 +46,16 @@ use crate::runtime::status::{self, LedgerStatus};
 #[doc(hidden)]
 pub use crate::compat::backend_names::*;
 
+/// See [`Backend::grouping`].
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct Grouping {
+    /// The key that signs for clients, under which the ledger remembers their earlier attempts.
+    pub(crate) signer: PublicKey,
+    /// Tells which epochs will be archived together, and so may share a block.
+    pub(crate) archiving: EvictionPolicy,
+}
+
 /// The interface of a node to its HTTP layer.
 pub trait Backend: Send + Sync + 'static {
     /// Submits an unsigned action, which the gateway signs with its own key (development clusters only), and waits until it is
@@ -54,6 +65,12 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Submits a client's signed envelope and waits until it is applied on this node.
     fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>>;
+
+    /// What a request needs to seal several epochs with one action; `None` if this backend signs no such action.
+    #[doc(hidden)]
+    fn grouping(&self) -> Option<Grouping> {
+        None
+    }
 
     /// Notes for the log and the metrics that a known key's request was refused with this code.
     #[doc(hidden)]

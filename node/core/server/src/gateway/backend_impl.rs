@@ -20,7 +20,7 @@ use crate::archive::ArchiveStatus;
 use crate::archive::estimates::AssetEpochs;
 use crate::archive::observations::Observations;
 use crate::audit::kept_log::Part;
-use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
+use crate::backend::{Backend, Grouping, Health, NodeStatus, Receipt, RequestError};
 use crate::bill::{Period, Proof, TooLarge};
 use crate::community::{Query, RunError, RunStatus};
 use crate::fault_injection::{ParentChannel, lost_response};
@@ -95,6 +95,13 @@ impl Backend for Gateway {
         Box::pin(async move {
             let receipt = self.admit_and_deliver(&envelope).await.inspect(note_commit)?;
             Ok(self.recall_expired(&envelope, receipt).await)
+        })
+    }
+
+    fn grouping(&self) -> Option<Grouping> {
+        Some(Grouping {
+            signer: identity::public(self.inner.gateway_key.as_ref()?),
+            archiving: self.inner.archive.policy(),
         })
     }
 

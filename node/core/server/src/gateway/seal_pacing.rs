@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 impl Gateway {
     /// Waits, if the action seals an epoch, until earlier seals are certified, for at most half of the request's time.
     pub(super) async fn pace_sealing(&self, action: &Action, until: Deadlines) {
-        if !matches!(action, Action::SealEpoch { .. }) {
+        if !matches!(action, Action::SealEpoch { .. } | Action::SealEpochs { .. }) {
             return;
         }
 

@@ -180,9 +180,10 @@ impl View<'_> {
         let budget = usage.limit(key, "memory_bytes", 256 << 20);
         let fits = |used: usize| match action {
             Action::SealEpoch { epoch, under: None } if has_unsealed(oracle, *epoch) => true,
-            Action::Seal { .. } | Action::Correct { .. } | Action::SealEpoch { .. } => {
-                2 * (used + needed) as u64 <= 3 * budget
-            }
+            Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SealEpochs { .. } => 2 * (used + needed) as u64 <= 3 * budget,
             Action::ChangeContract { change, .. } if change == "suspend" || change == "cancel" => true,
             _ => needed == 0 || (used + needed) as u64 <= budget,
         };
@@ -259,6 +260,10 @@ impl View<'_> {
             }
             Action::Seal { epoch, .. } | Action::Correct { epoch, .. } | Action::SealEpoch { epoch, .. } => {
                 add(*epoch, 0)
+            }
+            Action::SealEpochs { first, last } => {
+                let epochs = crate::oracle::answer::range_to_seal(*first, *last);
+                epochs.into_iter().flatten().for_each(|epoch| add(epoch, 0));
             }
             Action::Approve { epoch, .. } => add(*epoch, 1024),
             _ => {}

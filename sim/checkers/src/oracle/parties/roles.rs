@@ -138,6 +138,9 @@ impl View<'_> {
                 None | Some(ROOT) => self.role(key, "operator", Scope::All).and(self.has_ended(*epoch)),
                 Some(asset) => may_seal(asset, *epoch),
             },
+            Action::SealEpochs { last, .. } => {
+                self.role(key, "operator", Scope::All).and(self.has_ended(*last))
+            }
             Action::Approve { asset, .. } if self.audits(key, asset) => Ok(()),
             Action::Approve { .. } => Err("not_auditor".into()),
             Action::KnowRules { .. }

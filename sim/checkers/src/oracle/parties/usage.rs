@@ -79,6 +79,7 @@ impl Usage {
                 lists.insert(0, list);
                 256 * held.len() + if is_recent { 0 } else { 32 * seals.len() }
             }
+            (_, Answer::Epochs(seals, held)) => 256 * (seals.len() + held.len()),
             _ => 0,
         };
         let (bytes, _) = self.outcomes(key, now);

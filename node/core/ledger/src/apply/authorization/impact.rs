@@ -149,6 +149,7 @@ impl Ledger {
             | Action::Seal { .. }
             | Action::Correct { .. }
             | Action::SealEpoch { .. }
+            | Action::SealEpochs { .. }
             | Action::SetAuditRule { .. }
             | Action::Approve { .. }
             | Action::RegisterNode { .. }

@@ -92,6 +92,7 @@ impl Ledger {
             | Action::Seal { .. }
             | Action::Correct { .. }
             | Action::SealEpoch { .. }
+            | Action::SealEpochs { .. }
             | Action::SetAuditRule { .. }
             | Action::Approve { .. }
             | Action::RegisterNode { .. }

@@ -106,6 +106,10 @@ impl Ledger {
                 }
                 self.require_ended(*epoch)
             }
+            Action::SealEpochs { range } => {
+                self.require_on(key, Role::Operator, &Scope::All {})?;
+                self.require_ended(range.last)
+            }
             Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => {
                 operates(asset).and_then(|()| self.require_ended(*epoch))
             }

@@ -101,6 +101,7 @@ pub(super) fn of_outcome(outcome: &Outcome) -> u64 {
         Outcome::MeritOrderFrom { contracts, .. } => contracts.len(),
         Outcome::Settled { autoseals, .. } => autoseals.len(),
         Outcome::EpochSealed { held, .. } => held.len(),
+        Outcome::EpochsSealed { seals, held, .. } => seals.len() + held.len(),
         _ => 0,
     };
     OUTCOME + DETAIL * items as u64
@@ -224,6 +225,7 @@ impl<'a> Tally<'a> {
             Action::Seal { epoch, .. } | Action::Correct { epoch, .. } | Action::SealEpoch { epoch, .. } => {
                 self.epoch(*epoch, 0)
             }
+            Action::SealEpochs { range } => range.epochs().for_each(|epoch| self.epoch(epoch, 0)),
             Action::Approve { epoch, .. } => self.epoch(*epoch, APPROVAL),
             Action::Grant { grant } => {
                 self.cost.stored += GRANT * u64::from(!ledger.access.grants.contains(grant))

@@ -122,7 +122,10 @@ impl Ledger {
         // A key that has used up its budget must still be able to seal, and to leave a contract.
         let most = match action {
             Action::SealEpoch { epoch, under: None } if self.has_unsealed(*epoch) => u64::MAX,
-            Action::Seal { .. } | Action::Correct { .. } | Action::SealEpoch { .. } => budget + budget / 2,
+            Action::Seal { .. }
+            | Action::Correct { .. }
+            | Action::SealEpoch { .. }
+            | Action::SealEpochs { .. } => budget + budget / 2,
             Action::ChangeContract { change, .. } | Action::ChangeContractFrom { change, .. }
                 if matches!(change, Change::Suspend | Change::Cancel) =>
             {
@@ -196,6 +199,10 @@ impl Ledger {
         match outcome {
             Outcome::Sealed { seal, .. } => release(seal.epoch),
             Outcome::EpochSealed { seals, .. } => seals.iter().take(1).for_each(|seal| release(seal.epoch)),
+            Outcome::EpochsSealed { range, seals, .. } => {
+                let closed = range.epochs().zip(seals).filter(|(_, count)| **count > 0);
+                closed.for_each(|(epoch, _)| release(epoch));
+            }
             Outcome::Settled { autoseals, .. } => {
                 autoseals
                     .iter()

@@ -5,6 +5,7 @@
 
 use super::grouping::window_epochs;
 use crate::base::units::Epoch;
+use crate::log::epoch_range::EpochRange;
 use crate::state::archive::{ArchivedEpoch, EvictionPolicy, MemoryUsage};
 use crate::state::ledger::Ledger;
 
@@ -14,7 +15,7 @@ const STATEMENT_BYTES: usize = 32;
 const SEAL_BYTES: usize = 256;
 
 /// The maximum number of seals in a shared block. An epoch that ends up outside a compact group stores all its leaves.
-const MAX_SHARED_SEALS: usize = 256;
+const MAX_SHARED_SEALS: usize = EpochRange::MAX_SEALS;
 
 fn estimated_bytes(size: MemoryUsage) -> usize {
     size.statements * STATEMENT_BYTES + size.seals * SEAL_BYTES

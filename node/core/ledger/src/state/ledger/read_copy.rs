@@ -3,6 +3,7 @@
 use crate::base::units::Epoch;
 use crate::log::action::Action;
 use crate::log::entry::{Body, Entry};
+use crate::model::asset::AssetId;
 use crate::state::allocation_cache::AllocationCache;
 use crate::state::ledger::Ledger;
 
@@ -63,27 +64,34 @@ impl Ledger {
         let Body::Envelopes { envelopes } = &entry.body else {
             return false;
         };
+
         let mut work = 0;
         let mut copied = 0;
         for envelope in envelopes {
-            let Action::SealEpoch { epoch, under } = &envelope.action else {
-                continue;
+            let under = match &envelope.action {
+                Action::SealEpoch { under, .. } => under.as_ref(),
+                _ => None,
             };
-            let book = self.epochs.get(epoch);
-            let open = book.map_or(0, |book| book.open.len());
-            // Without a cached allocation every contract is visited, even if nothing is open.
-            let contracts = if self.allocations.has_newest(*epoch) {
-                0
-            } else {
-                self.contracts.firsts().len()
-            };
-            let sealed = match under.as_ref().and_then(|top| self.assets.handle(top.as_str())) {
-                Some(top) => open.min(self.subtree(top, *epoch).len()),
-                None => open,
-            };
-            work += sealed.max(contracts);
-            copied += book.map_or(0, |book| book.sealed);
+            for epoch in envelope.action.epochs_to_seal() {
+                work += self.sealing_work(epoch, under);
+                copied += self.epochs.get(&epoch).map_or(0, |book| book.sealed);
+            }
         }
         work >= LARGE_SEAL.max(copied / COPIED_PER_SEAL)
+    }
+
+    /// The number of open journals or of contracts that sealing an epoch visits, whichever is larger.
+    fn sealing_work(&self, epoch: Epoch, under: Option<&AssetId>) -> usize {
+        let open = self.epochs.get(&epoch).map_or(0, |book| book.open.len());
+        let sealed = match under.and_then(|top| self.assets.handle(top.as_str())) {
+            Some(top) => open.min(self.subtree(top, epoch).len()),
+            None => open,
+        };
+
+        // Without a cached allocation every contract is visited, even if nothing is open.
+        if self.allocations.has_newest(epoch) {
+            return sealed;
+        }
+        sealed.max(self.contracts.firsts().len())
     }
 }

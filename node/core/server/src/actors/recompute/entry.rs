@@ -1,7 +1,7 @@
 //! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
 //!
 //! The events come in a fixed order: first the clearings, and then for each accepted action its bookings or changes of terms, followed
-//! by its seals. Each step consumes the events that it has checked, and none may be left at the end.
+//! by its seals; for a range, that holds for each epoch. Each step consumes the events that it has checked, and none may be left at the end.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use ledger::log::event::Sealed;
 use ledger::market::Placed;
 use ledger::model::seal::SealRef;
 use ledger::{
-    Action, Applied, AssetId, Body, Digest, Entry, Envelope, Epoch, Event, Outcome, Refusal, StatementId,
+    Action, Applied, AssetId, Body, Digest, Entry, Envelope, Epoch, EpochRange, Event, Outcome, Refusal,
+    StatementId,
 };
 
 use super::asset_numbers::AssetNum;
@@ -140,6 +141,10 @@ impl ShadowLedger {
             (Action::SealEpoch { epoch, under }, Outcome::EpochSealed { seals, .. }) => {
                 self.recompute_epoch_seals(cursor, *epoch, under.as_ref(), seals)?;
             }
+            (Action::SealEpochs { range }, Outcome::EpochsSealed { seals, held, .. }) => {
+                check_range_is_complete(*range, seals, !held.is_empty())?;
+                self.recompute_range(cursor, *range, seals)?;
+            }
             _ => {}
         }
         Ok(())
@@ -160,8 +165,53 @@ impl ShadowLedger {
             let asset = self.recompute_seal(cursor, claim)?;
             sealed_assets.entry(asset);
         }
+        self.end_epoch(cursor, epoch, under, &sealed_assets)
+    }
 
-        self.check_nothing_omitted(epoch, under, &sealed_assets, cursor.next_id())?;
+    /// Recomputes the trades and then the seals of each epoch in a range. `counts` has their numbers of seals.
+    fn recompute_range(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        range: EpochRange,
+        counts: &[u32],
+    ) -> Result<(), String> {
+        for (epoch, count) in range.epochs().zip(counts) {
+            self.begin_epoch(cursor, epoch, None)?;
+
+            let mut sealed_assets = RadixMap::default();
+            for _ in 0..*count {
+                let claim = next_seal(cursor).filter(|claim| claim.seal.epoch == epoch);
+                let claim = claim.ok_or_else(|| format!("the ledger omitted a seal of epoch {epoch}"))?;
+                let asset = self.recompute_seal(cursor, claim)?;
+                sealed_assets.entry(asset);
+            }
+            self.end_epoch(cursor, epoch, None, &sealed_assets)?;
+        }
+        Ok(())
+    }
+
+    /// Books the trades that precede the seals of a whole epoch.
+    fn begin_epoch(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        epoch: Epoch,
+        under: Option<&AssetId>,
+    ) -> Result<(), String> {
+        if self.load_epoch(epoch)? >= Rules::Two {
+            self.book_trades(cursor, epoch, under)?;
+        }
+        Ok(())
+    }
+
+    /// Checks that no other asset was due in a whole epoch, and frees what only sealing needed.
+    fn end_epoch(
+        &mut self,
+        cursor: &mut EntryCursor<'_>,
+        epoch: Epoch,
+        under: Option<&AssetId>,
+        sealed_assets: &RadixMap<()>,
+    ) -> Result<(), String> {
+        self.check_nothing_omitted(epoch, under, sealed_assets, cursor.next_id())?;
 
         // Drop an empty book. The ledger has none for this epoch, so no eviction would ever remove it.
         if self.books.get(&epoch).is_some_and(|book| book.is_empty()) {
@@ -237,11 +287,7 @@ impl ShadowLedger {
                 }
             }
 
-            Action::SealEpoch { epoch, under } => {
-                if self.load_epoch(*epoch)? >= Rules::Two {
-                    self.book_trades(cursor, *epoch, under.as_ref())?;
-                }
-            }
+            Action::SealEpoch { epoch, under } => self.begin_epoch(cursor, *epoch, under.as_ref())?,
 
             // Any other action changes terms, or nothing that seals depend on. `contradiction` has reported missing events already.
             _ => {
@@ -310,6 +356,17 @@ fn check_no_allocation_failed(applied: &Applied) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Fails if the ledger stopped sealing a range without one of the two reasons that the rules give. Its allocation may have failed.
+fn check_range_is_complete(range: EpochRange, counts: &[u32], has_held: bool) -> Result<(), String> {
+    let seals: usize = counts.iter().map(|count| *count as usize).sum();
+    match range.epochs().nth(counts.len()) {
+        Some(omitted) if !has_held && seals < EpochRange::MAX_SEALS => {
+            Err(format!("the ledger omitted epoch {omitted} of a range"))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// An entry's events without `AssetAdded`: the shadow ledger numbers an asset when it first meets it.

@@ -16,6 +16,7 @@ pub(crate) fn of(action: &Action) -> &'static str {
         Action::Seal { .. } => "balancing.seal",
         Action::Correct { .. } => "balancing.correct",
         Action::SealEpoch { .. } => "balancing.sealEpoch",
+        Action::SealEpochs { .. } => "balancing.sealEpochs",
         Action::UpdateReading { .. } => "metering.updateReading",
         Action::SetMeterDirection { .. } => "metering.setDirection",
         Action::ExchangeMeter { .. } => "metering.exchange",

@@ -193,6 +193,90 @@ fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
     }
 }
 
+/// A node whose archive is compact, so that small epochs share their actions. Meter `a` has a value in each of these epochs.
+fn compact_client(epochs: impl IntoIterator<Item = u64>) -> Client {
+    let client = Client::newest();
+    client.solo.apply(ledger::Body::CompactArchive {});
+    for epoch in epochs {
+        client.settle("a", epoch, 5);
+    }
+    client
+}
+
+fn last_index(client: &Client) -> u64 {
+    client.solo.state.lock().index
+}
+
+#[test]
+fn consecutive_new_epochs_of_one_day_share_an_action() {
+    // Each action of this backend takes an entry, and a second one if it made a block.
+    for (epochs, actions) in [
+        (&[1, 2, 3][..], 1),
+        (&[1, 2, 4, 5], 2),
+        (&[94, 95, 96, 97], 2),
+        (&[8, 9, 10, 11, 12], 3),
+    ] {
+        let client = compact_client([10]);
+        seal_epochs(&client, &[10], "earlier");
+        for epoch in epochs {
+            client.settle("a", *epoch, 5);
+        }
+
+        let before = last_index(&client);
+        let expected = Value::from_iter(epochs.iter().map(|epoch| json!([epoch, 1, 0])));
+        assert_eq!(seal_epochs(&client, epochs, "key"), expected);
+        assert_eq!(last_index(&client) - before, 2 * actions, "{epochs:?}");
+    }
+}
+
+#[test]
+fn no_retry_seals_an_epoch_of_a_shared_action_again() {
+    let subsets =
+        || (1..16_u64).map(|bits| Vec::from_iter((1..=4).filter(|epoch| bits >> (epoch - 1) & 1 == 1)));
+    for first in subsets() {
+        for retry in subsets() {
+            let client = compact_client(1..=4);
+            seal_epochs(&client, &first, "key");
+            for epoch in &first {
+                client.settle("late", *epoch, 5);
+            }
+
+            let expected = Value::from_iter(retry.iter().map(|epoch| json!([epoch, 1, 0])));
+            assert_eq!(
+                seal_epochs(&client, &retry, "key"),
+                expected,
+                "{first:?}, then {retry:?}"
+            );
+            let late = ledger::AssetId::try_from("late").expect("an id");
+            let ledger = client.solo.ledger.read();
+            assert!(ledger.epochs().all(|epoch| ledger.seals(&late, epoch).is_empty()));
+        }
+    }
+}
+
+#[test]
+fn two_attempts_at_once_that_group_their_epochs_differently_both_succeed() {
+    let client = compact_client(1..=4);
+    let attempt = |epochs: Value| {
+        let request = axum::http::Request::post("/api/balancing/sealEpochs")
+            .header("content-type", "application/json")
+            .header("idempotency-key", "key")
+            .body(axum::body::Body::from(json!({ "epochs": epochs }).to_string()));
+        tower::ServiceExt::oneshot(client.router.clone(), request.expect("a request"))
+    };
+
+    let both = futures::future::join(attempt(json!([1, 2])), attempt(json!([1, 2, 3, 4])));
+    let (one, other) = super::paused_runtime().block_on(both);
+    assert!(
+        [one, other]
+            .iter()
+            .flatten()
+            .all(|response| response.status() == 200)
+    );
+    let expected = json!([[1, 1, 0], [2, 1, 0], [3, 1, 0], [4, 1, 0]]);
+    assert_eq!(seal_epochs(&client, &[1, 2, 3, 4], "key"), expected);
+}
+
 #[test]
 fn no_epoch_is_sealed_after_one_that_awaits_an_approval() {
     let client = Client::newest();

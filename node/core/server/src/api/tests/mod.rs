@@ -47,7 +47,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
-use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
+use crate::backend::{Backend, Grouping, Health, NodeStatus, Receipt, RequestError};
 use crate::base::config::Cluster;
 use crate::runtime::admin_command::{self, AdminCommand, AdminError, AdminOutcome, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
@@ -228,6 +228,13 @@ impl Backend for Solo {
             // Yield once, as a real log would before it commits.
             tokio::task::yield_now().await;
             self.order(self.envelope(&key(3), nonce, action))
+        })
+    }
+
+    fn grouping(&self) -> Option<Grouping> {
+        Some(Grouping {
+            signer: public(&key(3)),
+            archiving: crate::base::config::Archiving::default().policy(),
         })
     }
 

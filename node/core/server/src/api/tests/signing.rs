@@ -80,6 +80,13 @@ fn without_route(vector: &Value) -> Action {
                 allowances: vec![allowance],
             }
         }
+        "SealEpochs" => {
+            let epoch = |name: &str| serde_json::from_value(fields[name].clone()).expect("an epoch");
+            let (first, last) = (epoch("first"), epoch("last"));
+            Action::SealEpochs {
+                range: ledger::EpochRange { first, last },
+            }
+        }
         "Cosign" => Action::Cosign {
             action: Digest(bytes(&fields["action"])),
         },

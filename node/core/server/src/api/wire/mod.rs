@@ -1,6 +1,7 @@
 //! Builds the responses that several routes share.
 
 pub(crate) mod balance;
+pub(crate) mod epoch_results;
 pub(crate) mod journal_reader;
 pub(crate) mod links;
 pub(crate) mod notes;

@@ -214,6 +214,9 @@ pub(crate) async fn settlement_response(
             })
         }
         Outcome::EpochSealed { .. } => return epoch_sealed(request, receipt, Detail::Full).await,
+        Outcome::EpochsSealed {
+            range, seals, held, ..
+        } => ApiResponse::json(super::epoch_results::of_range(index, *range, seals, held)),
     };
     Ok(response.at(now))
 }

@@ -130,6 +130,12 @@ pub fn summary(action: &Action) -> String {
             asset = quoted_id(asset)
         ),
         Action::SealEpoch { epoch, under: None } => format!("Seal all that is open in epoch {epoch}"),
+        Action::SealEpochs { range } => {
+            format!(
+                "Seal all that is open from epoch {} to epoch {}",
+                range.first, range.last
+            )
+        }
         Action::SealEpoch {
             epoch,
             under: Some(asset),
@@ -295,6 +301,7 @@ pub fn summary_epochs(action: &Action) -> Vec<u64> {
         | Action::Correct { epoch, .. }
         | Action::SealEpoch { epoch, .. }
         | Action::Approve { epoch, .. } => vec![*epoch],
+        Action::SealEpochs { range } => vec![range.first, range.last],
         Action::ReplaceContract { replacement } => replacement.valid_from.into_iter().collect(),
         Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
             terms.valid_from.into_iter().chain(terms.valid_until).collect()

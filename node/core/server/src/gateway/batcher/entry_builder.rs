@@ -42,24 +42,34 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
 /// Splits encoded envelopes into entries, between consecutive seals of whole epochs.
 ///
 /// An entry's seals form one block, whose leaves most archived epochs store. So an epoch joins the entry of the earlier ones only if
-/// `may_share` agrees; otherwise the archive would grow with the square of their number.
+/// `may_share` agrees; otherwise the archive would grow with the square of their number. A range of epochs fills a block by itself.
 pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> bool) -> Vec<&[Bytes]> {
     let mut entries = Vec::new();
     let mut start = 0;
     let mut epochs = Vec::new();
+    let mut has_range = false;
     let mut follows_seal = false;
 
     for (position, envelope) in envelopes.iter().enumerate() {
-        let sealed = sealed_epoch(envelope);
-        if let Some(epoch) = sealed {
-            if follows_seal && !may_share(&epochs, epoch) {
-                entries.push(&envelopes[start..position]);
-                start = position;
-                epochs.clear();
-            }
-            epochs.push(epoch);
+        let sealing = sealing_of(envelope);
+        let begins_entry = match sealing {
+            None => false,
+            Some(Sealing::Range) => has_range || !epochs.is_empty(),
+            Some(Sealing::Epoch(epoch)) => has_range || (follows_seal && !may_share(&epochs, epoch)),
+        };
+        if begins_entry {
+            entries.push(&envelopes[start..position]);
+            start = position;
+            epochs.clear();
+            has_range = false;
         }
-        follows_seal = sealed.is_some();
+
+        match sealing {
+            None => {}
+            Some(Sealing::Range) => has_range = true,
+            Some(Sealing::Epoch(epoch)) => epochs.push(epoch),
+        }
+        follows_seal = sealing.is_some();
     }
 
     if start < envelopes.len() {
@@ -68,17 +78,25 @@ pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> 
     entries
 }
 
-/// The epoch of a `SealEpoch`. Other envelopes may be large, and aren't decoded.
-fn sealed_epoch(envelope: &[u8]) -> Option<Epoch> {
+#[derive(Clone, Copy)]
+enum Sealing {
+    Epoch(Epoch),
+    Range,
+}
+
+/// What a `SealEpoch` or `SealEpochs` seals. Other envelopes may be large, and aren't decoded.
+fn sealing_of(envelope: &[u8]) -> Option<Sealing> {
     /// The action follows the signer, the nonce and `not_after`, and begins with its tag.
     const ACTION: usize = 32 + 16 + 8;
     const SEAL_EPOCH: u8 = 7;
-    if envelope.get(ACTION) != Some(&SEAL_EPOCH) {
+    const SEAL_EPOCHS: u8 = 47;
+    if !matches!(envelope.get(ACTION), Some(&(SEAL_EPOCH | SEAL_EPOCHS))) {
         return None;
     }
 
     match Envelope::from_bytes(envelope).ok()?.action {
-        Action::SealEpoch { epoch, .. } => Some(epoch),
+        Action::SealEpoch { epoch, .. } => Some(Sealing::Epoch(epoch)),
+        Action::SealEpochs { .. } => Some(Sealing::Range),
         _ => None,
     }
 }
@@ -119,6 +137,18 @@ mod tests {
         let seals = vec![mixed[1].clone(); 7];
         assert_eq!(lengths(split(&seals, |earlier, _| earlier.len() < 3)), [3, 3, 1]);
         assert!(split(&[], |_, _| true).is_empty());
+
+        let range = Envelope {
+            action: Action::SealEpochs {
+                range: ledger::EpochRange::of(Epoch::default()),
+            },
+            ..envelope.clone()
+        };
+        let parts = [
+            &other, &range, &other, &range, &other, &envelope, &envelope, &other, &range,
+        ];
+        let parts = parts.map(|part| Bytes::from(part.to_bytes()));
+        assert_eq!(lengths(split(&parts, |_, _| true)), [3, 2, 3, 1]);
 
         let envelopes = vec![envelope.clone(), envelope];
         let parts: Vec<Bytes> = envelopes

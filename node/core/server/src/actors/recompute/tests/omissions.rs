@@ -63,6 +63,47 @@ fn omitting_the_seal_of_an_open_asset_raises_an_alarm() {
 }
 
 #[test]
+fn omitting_an_epoch_or_a_seal_of_a_range_raises_an_alarm() {
+    let range = |last| Action::SealEpochs {
+        range: ledger::EpochRange {
+            first: epoch(0),
+            last: epoch(last),
+        },
+    };
+    let claim_an_empty_epoch = |applied: &mut Applied| {
+        if let Outcome::EpochsSealed { seals, .. } = &mut applied.answers[0].outcome {
+            seals.push(0);
+        }
+    };
+
+    for rules in [1, 2, 3] {
+        let booked = || {
+            let (mut both, mut signed) = founded(rules);
+            for action in [settle(vec![1], 0), settle(vec![1], 1)] {
+                both.apply(signed(action)).expect("no alarm");
+            }
+            (both, signed(range(1)), signed(range(0)))
+        };
+
+        let (mut both, whole, _) = booked();
+        both.apply(whole).expect("no alarm");
+
+        let (mut both, whole, part) = booked();
+        assert_eq!(
+            alarm(&mut both, whole, part, |_| {}),
+            "the ledger omitted epoch 1 of a range"
+        );
+
+        let (mut both, whole, part) = booked();
+        let alarm = alarm(&mut both, whole, part, claim_an_empty_epoch);
+        assert!(
+            alarm.starts_with("the ledger omitted the seal of a1/1,"),
+            "{alarm}"
+        );
+    }
+}
+
+#[test]
 fn omitting_a_due_asset_without_open_statements_raises_an_alarm() {
     let (mut both, mut signed) = founded(2);
     let moved = Action::UpsertAssetFrom {

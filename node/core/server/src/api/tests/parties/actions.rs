@@ -174,6 +174,12 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
         asset: asset(),
         epoch: epoch(at),
     };
+    let seal_range = |last| Action::SealEpochs {
+        range: ledger::EpochRange {
+            first: epoch(last - 1),
+            last: epoch(last),
+        },
+    };
     vec![
         (settle("coop/roof", OPEN, 9), BY_METERING),
         // Older than the correction window.
@@ -241,6 +247,11 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
             ),
         ),
         (seal(OPEN), BY_OPERATOR),
+        (seal_range(OPEN), (&[(&[OperatorOfAll], "done")], "missing_role")),
+        (
+            seal_range(NOW),
+            (&[(&[OperatorOfAll], "epoch_not_ended")], "missing_role"),
+        ),
         (seal(NOW), (&[(OPERATORS, "epoch_not_ended")], "missing_role")),
         (
             Action::Correct {

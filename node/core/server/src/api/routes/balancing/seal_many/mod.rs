@@ -1,16 +1,21 @@
-//! `balancing.sealEpochs`: one `SealEpoch` action for each of several epochs.
+//! `balancing.sealEpochs`: seals several epochs, with the actions that the [`plan`](mod@plan) chooses.
 //!
 //! The actions are in flight together, so that they share syncs and round trips. They go one at a time where that can change the
 //! result: lifetime caps make their order matter, and an audit rule can hold an epoch, after which no other is sealed.
 
+mod plan;
+
 use futures::future::join_all;
-use ledger::{Action, Epoch, Ledger, Outcome};
+use ledger::{Epoch, Ledger, Outcome};
 use protocol::actions::seal::requested_epochs;
 use protocol::request;
-use protocol::response::books::seal::{EpochResult, Held};
+use protocol::response::books::seal::EpochResult;
 
+use self::plan::Part;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::backend::{Receipt, RequestError};
+use crate::api::wire::epoch_results;
+use crate::backend::RequestError;
+use crate::runtime::status;
 
 /// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait meanwhile.
 const MOST_STATEMENTS: u64 = 20_000;
@@ -25,21 +30,51 @@ async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let mut epochs = requested_epochs(&request)?;
     // A cap or an audit rule may have been added through another node.
     request.backend.barrier().await?;
-    let at_once = {
+    let is_ordered = {
         let ledger = request.ledger();
         epochs.truncate(fitting(&ledger, &epochs));
-        let is_ordered = ledger.has_lifetime_caps() || ledger.assets().any(|asset| asset.audit.approvals > 0);
-        if is_ordered { 1 } else { epochs.len() }
+        ledger.has_lifetime_caps() || ledger.assets().any(|asset| asset.audit.approvals > 0)
     };
-    let seal = |&epoch: &Epoch| request.submit_part(Action::SealEpoch { epoch, under: None }, epoch.get());
+
+    let parts = plan(&request, &epochs, is_ordered).await;
+    match submit(&request, &parts, is_ordered).await {
+        // An earlier attempt was still on its way, and had grouped the epochs in another way. The ledger knows it by now.
+        Err(ApiError::KeyReused { .. }) => {
+            let parts = plan(&request, &epochs, is_ordered).await;
+            submit(&request, &parts, is_ordered).await
+        }
+        result => result,
+    }
+}
+
+async fn plan(request: &ApiRequest, epochs: &[Epoch], is_ordered: bool) -> Vec<Part> {
+    let Some(grouping) = request.backend.grouping() else {
+        return plan::single(epochs);
+    };
+
+    // The copy that serves queries during a large seal has no outcomes, so this needs the ledger itself.
+    let ledger = status::read_async(request.backend.ledger()).await;
+    plan::grouped(&ledger, epochs, is_ordered, request.nonce, &grouping)
+}
+
+/// Responds with the results of as many epochs as were sealed without a gap.
+async fn submit(request: &ApiRequest, parts: &[Part], is_ordered: bool) -> Result<ApiResponse, ApiError> {
+    let at_once = if is_ordered { 1 } else { parts.len() };
+    let seal = |part: &Part| request.submit_part(part.action(), part.range.first.get());
+
     let mut results = Vec::new();
     let mut now = None;
-    'waves: for wave in epochs.chunks(at_once) {
-        for (epoch, receipt) in wave.iter().zip(join_all(wave.iter().map(seal)).await) {
+    'waves: for wave in parts.chunks(at_once) {
+        for (part, receipt) in wave.iter().zip(join_all(wave.iter().map(seal)).await) {
             match receipt {
                 Ok(receipt) => {
                     now = Some(receipt.now);
-                    results.push(summary(*epoch, receipt)?);
+                    let own = results_of(part, &receipt.outcome)?;
+                    let has_stopped = own.len() < part.epochs.len();
+                    results.extend(own);
+                    if has_stopped {
+                        break 'waves;
+                    }
                 }
                 // Return the results so far. If the error persists, the client gets it when it sends the remaining epochs.
                 Err(_) if !results.is_empty() => break 'waves,
@@ -78,18 +113,25 @@ fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
     epochs.iter().take_while(fits).count().max(1)
 }
 
-fn summary(epoch: Epoch, receipt: Receipt) -> Result<EpochResult, ApiError> {
-    let Outcome::EpochSealed { index, seals, held } = receipt.outcome else {
-        return Err(RequestError::Unknown.into());
-    };
-    let held = held.iter().map(|held| Held {
-        asset_id: held.asset.to_string(),
-        code: held.refusal.code().to_owned(),
-    });
-    Ok(EpochResult {
-        epoch: epoch.get(),
-        index,
-        seals: seals.len(),
-        held: held.collect(),
-    })
+/// The results of a part's epochs. The last ones are missing if its action stopped early.
+fn results_of(part: &Part, outcome: &Outcome) -> Result<Vec<EpochResult>, ApiError> {
+    match outcome {
+        Outcome::EpochSealed { index, seals, held } => Ok(vec![epoch_results::one(
+            part.range.first,
+            *index,
+            seals.len(),
+            held,
+        )]),
+        Outcome::EpochsSealed {
+            index,
+            range,
+            seals,
+            held,
+        } => {
+            let mut results = epoch_results::of_range(*index, *range, seals, held);
+            results.retain(|result| part.epochs.iter().any(|epoch| epoch.get() == result.epoch));
+            Ok(results)
+        }
+        _ => Err(RequestError::Unknown.into()),
+    }
 }

@@ -1,0 +1,117 @@
+//! One action for a range of epochs does what an action for each would do, and stops where the rules say.
+
+use crate::common::{Cluster, script};
+use ledger::{Action, Body, Epoch, EpochRange, Event, Ledger, Outcome};
+
+fn range(first: u64, last: u64) -> Action {
+    let [first, last] = [first, last].map(|number| Epoch::new(number).expect("an epoch"));
+    Action::SealEpochs {
+        range: EpochRange { first, last },
+    }
+}
+
+fn cluster_after(rules: u32, lines: &[&str]) -> Cluster {
+    let mut cluster = Cluster::with_rules(rules);
+    for line in lines {
+        let outcome = cluster.act(script::parse(line).expect("an action"));
+        assert_eq!(outcome.refusal(), None, "{line}");
+    }
+    cluster
+}
+
+/// The number of seals in each epoch, and the number of held assets.
+fn counts(outcome: Outcome) -> (Vec<u32>, usize) {
+    let Outcome::EpochsSealed { seals, held, .. } = outcome else {
+        panic!("{outcome:?}");
+    };
+    (seals, held.len())
+}
+
+#[test]
+fn a_range_makes_the_block_and_the_events_of_its_single_epochs() {
+    // The cap runs out in the third epoch, so the order matters. The second is empty, and the last is corrected.
+    let lines = [
+        "contract sun roof->ann 200 total=300",
+        "settle roof 1 -500, ann 1 400, roof 3 -500, ann 3 400, ben 4 5",
+        "epoch 4",
+        "settle ben 4 7",
+    ];
+    let singles =
+        Vec::from_iter((1..=4).map(|epoch| script::parse(&format!("epoch {epoch}")).expect("an action")));
+
+    for rules in 1..=ledger::state::rules_version::NEWEST {
+        let [together, apart] = [vec![range(1, 4)], singles.clone()].map(|actions| {
+            let mut cluster = cluster_after(rules, &lines);
+            let envelopes = actions
+                .into_iter()
+                .map(|action| cluster.envelope(action))
+                .collect();
+            cluster.apply(Body::Envelopes { envelopes })
+        });
+
+        assert!(
+            together
+                .events
+                .iter()
+                .any(|event| matches!(event, Event::Sealed(_)))
+        );
+        assert_eq!(together.events, apart.events, "rules {rules}");
+        assert_eq!(counts(together.answers[0].outcome.clone()), (vec![2, 0, 2, 1], 0));
+        assert_eq!(
+            together.block.map(|block| block.root),
+            apart.block.map(|block| block.root)
+        );
+    }
+}
+
+#[test]
+fn a_range_ends_with_the_first_epoch_that_has_a_held_asset() {
+    let lines = ["settle a 1 5, a 2 5, b 2 5, a 3 5", "audit b 1 alice"];
+    let mut cluster = cluster_after(5, &lines);
+    assert_eq!(counts(cluster.act(range(1, 3))), (vec![1, 1], 1));
+    assert_eq!(counts(cluster.act(range(3, 3))), (vec![1], 0));
+}
+
+#[test]
+fn a_range_ends_once_it_has_made_256_seals() {
+    for (meters, epochs) in [(127, 3), (128, 2), (300, 1)] {
+        let values = (1..=4).flat_map(|epoch| (0..meters).map(move |meter| format!("m{meter} {epoch} 5")));
+        let line = format!("settle {}", Vec::from_iter(values).join(", "));
+        let mut cluster = cluster_after(5, &[&line]);
+        assert_eq!(counts(cluster.act(range(1, 4))), (vec![meters; epochs], 0));
+    }
+}
+
+#[test]
+fn a_range_has_one_to_64_epochs() {
+    for (first, last, is_valid) in [
+        (5, 5, true),
+        (5, 68, true),
+        (5, 69, false),
+        (5, 4, false),
+        (0, 1 << 39, false),
+    ] {
+        let mut cluster = cluster_after(5, &["settle a 5 5"]);
+        let outcome = cluster.act(range(first, last));
+        assert_eq!(
+            outcome.refusal().map(|refusal| refusal.code()),
+            (!is_valid).then_some("out_of_range")
+        );
+        assert_eq!(cluster.ledger.head().is_some(), is_valid);
+    }
+}
+
+#[test]
+fn its_outcome_is_in_a_snapshot_that_older_builds_recognise_as_newer() {
+    let mut cluster = cluster_after(5, &["settle a 1 5"]);
+    assert!(!cluster.ledger.has_compact_archive());
+
+    let envelope = cluster.envelope(range(1, 2));
+    let outcome = cluster.submit(envelope.clone());
+    let restored = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");
+    assert!(restored.has_compact_archive());
+    assert_eq!(
+        restored.remembered(&envelope.id()).map(|(_, stored)| stored),
+        Some(&outcome)
+    );
+}
