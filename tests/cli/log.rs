@@ -155,7 +155,7 @@ fn actions_are_worded_marked_and_found_by_their_effects() {
         "gateway  Book 1.5 kWh fed in by roof at 2020-01-01 09:00.\n",
         "REFUSED (unknown_contract): Cancel the contract `moon`.\n",
         "REPEATED: Book 2 values of `a. b` from 1970-01-01 09:15 until 1970-01-01 09:45: 0.3 kWh drawn and 0.05 kWh fed in.\n",
-        "Seal 1970-01-01 09:30. Made 1 seal; PPAs delivered 0 kWh.\n",
+        "Seal from 1970-01-01 09:15 until 1970-01-01 09:45. Made 2 seals; PPAs delivered 0 kWh.\n",
     ] {
         assert!(table.contains(part), "{part}{table}");
     }

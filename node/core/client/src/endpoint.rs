@@ -26,7 +26,7 @@ const AVOID: Duration = Duration::from_secs(60);
 const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its encoded size.
 const MAX_VALUES: usize = 100_000;
-/// The most memory that is reserved on the strength of a response's announced length, unless its size is limited.
+/// A response's announced length is reserved at once, up to the endpoint's limit, or else up to this.
 const MAX_RESERVED_BYTES: usize = 256 << 20;
 
 pub(crate) enum SendError {

@@ -58,7 +58,7 @@ impl Ledger {
             if matches!(envelope.action, Action::ReplaceContract { .. }) && !self.replacements.in_use {
                 self.replacements.in_use = true;
             }
-            // The same holds for a range's outcome. Only the snapshots of a compact archive tell them so by their version.
+            // They can't decode a range's outcome either. With a compact archive, the snapshot has a version that they refuse.
             if matches!(envelope.action, Action::SealEpochs { .. }) {
                 self.compact_since.get_or_insert(work.index);
             }
@@ -117,6 +117,12 @@ impl Ledger {
     pub fn remembered(&self, id: &EnvelopeRef) -> Option<(Digest, &Outcome)> {
         let known = self.nonces.entries().get(id)?;
         Some((known.action, known.outcome.get()))
+    }
+
+    /// Like [`Ledger::remembered`], but a list of seals may name another epoch. Correcting it would take memory for as long as it is stored.
+    #[doc(hidden)]
+    pub fn remembered_without_seals(&self, id: &EnvelopeRef) -> Option<&Outcome> {
+        Some(self.nonces.entries().get(id)?.outcome.unexpanded())
     }
 
     /// Checks whether an envelope would be admitted at the ledger's current time, ignoring retries. Nodes call this before

@@ -1,6 +1,6 @@
 //! Digests, keys and signatures as hexadecimal text.
 //!
-//! The proof of a year has half a million digests, so nothing here allocates or branches on a digit, as the crate `hex` does.
+//! The proof of a year has half a million digests. The crate `hex` branches on each digit, which is too slow for that.
 
 use std::fmt;
 

@@ -28,6 +28,11 @@ impl StoredOutcome {
         matches!(self.outcome, Outcome::EpochSealed { .. })
     }
 
+    /// The outcome as it is stored, whose list of seals may name another epoch.
+    pub(crate) fn unexpanded(&self) -> &Outcome {
+        &self.outcome
+    }
+
     /// A copy of the original outcome.
     pub(crate) fn to_outcome(&self) -> Outcome {
         let mut outcome = self.outcome.clone();

@@ -1,7 +1,7 @@
 //! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
 //!
 //! The events come in a fixed order: first the clearings, and then for each accepted action its bookings or changes of terms, followed
-//! by its seals; for a range, that holds for each epoch. Each step consumes the events that it has checked, and none may be left at the end.
+//! by its seals. A range of epochs repeats this for each one. Each step consumes the events that it has checked, and none may be left at the end.
 
 use std::sync::Arc;
 
@@ -358,7 +358,8 @@ fn check_no_allocation_failed(applied: &Applied) -> Result<(), String> {
     Ok(())
 }
 
-/// Fails if the ledger stopped sealing a range without one of the two reasons that the rules give. Its allocation may have failed.
+/// Fails if the ledger stopped sealing a range without one of the two reasons that the rules give.
+/// The only other reason is a failed allocation, which no valid state can cause.
 fn check_range_is_complete(range: EpochRange, counts: &[u32], has_held: bool) -> Result<(), String> {
     let seals: usize = counts.iter().map(|count| *count as usize).sum();
     match range.epochs().nth(counts.len()) {

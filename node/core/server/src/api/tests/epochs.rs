@@ -255,9 +255,26 @@ fn no_retry_seals_an_epoch_of_a_shared_action_again() {
 }
 
 #[test]
-fn two_attempts_at_once_that_group_their_epochs_differently_both_succeed() {
-    let client = compact_client(1..=4);
-    let attempt = |epochs: Value| {
+fn after_two_attempts_at_once_each_epoch_has_the_result_of_the_one_that_sealed_it() {
+    for (one, other) in [
+        (&[1, 2][..], &[1, 2, 3, 4][..]),
+        (&[1, 2, 3, 4], &[3, 4]),
+        (&[3], &[1, 2, 3, 4]),
+    ] {
+        let client = compact_client(1..=4);
+        seal_at_once(&client, one, other);
+        let expected = json!([[1, 1, 0], [2, 1, 0], [3, 1, 0], [4, 1, 0]]);
+        assert_eq!(
+            seal_epochs(&client, &[1, 2, 3, 4], "key"),
+            expected,
+            "{one:?} and {other:?}"
+        );
+    }
+}
+
+/// Both attempts are planned before either is applied, and both must succeed.
+fn seal_at_once(client: &Client, one: &[u64], other: &[u64]) {
+    let attempt = |epochs: &[u64]| {
         let request = axum::http::Request::post("/api/balancing/sealEpochs")
             .header("content-type", "application/json")
             .header("idempotency-key", "key")
@@ -265,7 +282,7 @@ fn two_attempts_at_once_that_group_their_epochs_differently_both_succeed() {
         tower::ServiceExt::oneshot(client.router.clone(), request.expect("a request"))
     };
 
-    let both = futures::future::join(attempt(json!([1, 2])), attempt(json!([1, 2, 3, 4])));
+    let both = futures::future::join(attempt(one), attempt(other));
     let (one, other) = super::paused_runtime().block_on(both);
     assert!(
         [one, other]
@@ -273,8 +290,6 @@ fn two_attempts_at_once_that_group_their_epochs_differently_both_succeed() {
             .flatten()
             .all(|response| response.status() == 200)
     );
-    let expected = json!([[1, 1, 0], [2, 1, 0], [3, 1, 0], [4, 1, 0]]);
-    assert_eq!(seal_epochs(&client, &[1, 2, 3, 4], "key"), expected);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 mod plan;
 
 use futures::future::join_all;
-use ledger::{Epoch, Ledger, Outcome};
+use ledger::{Epoch, Ledger, Outcome, Timestamp};
 use protocol::actions::seal::requested_epochs;
 use protocol::request;
 use protocol::response::books::seal::EpochResult;
@@ -60,16 +60,16 @@ async fn plan(request: &ApiRequest, epochs: &[Epoch], is_ordered: bool) -> Vec<P
 /// Responds with the results of as many epochs as were sealed without a gap.
 async fn submit(request: &ApiRequest, parts: &[Part], is_ordered: bool) -> Result<ApiResponse, ApiError> {
     let at_once = if is_ordered { 1 } else { parts.len() };
-    let seal = |part: &Part| request.submit_part(part.action(), part.range.first.get());
 
     let mut results = Vec::new();
     let mut now = None;
     'waves: for wave in parts.chunks(at_once) {
-        for (part, receipt) in wave.iter().zip(join_all(wave.iter().map(seal)).await) {
-            match receipt {
-                Ok(receipt) => {
-                    now = Some(receipt.now);
-                    let own = results_of(part, &receipt.outcome)?;
+        let answers = join_all(wave.iter().map(|part| outcome_of(request, part))).await;
+        for (part, answer) in wave.iter().zip(answers) {
+            match answer {
+                Ok((outcome, applied_at)) => {
+                    now = now.max(applied_at);
+                    let own = results_of(part, &outcome)?;
                     let has_stopped = own.len() < part.epochs.len();
                     results.extend(own);
                     if has_stopped {
@@ -95,6 +95,16 @@ async fn submit(request: &ApiRequest, parts: &[Part], is_ordered: bool) -> Resul
         }
     }
     Ok(ApiResponse::json(results).at(now))
+}
+
+/// A part's outcome, and the ledger's time if it had to be submitted.
+async fn outcome_of(request: &ApiRequest, part: &Part) -> Result<(Outcome, Option<Timestamp>), ApiError> {
+    if let Some(outcome) = &part.known_outcome {
+        return Ok((outcome.clone(), None));
+    }
+
+    let receipt = request.submit_part(part.action(), part.range.first.get()).await?;
+    Ok((receipt.outcome, Some(receipt.now)))
 }
 
 /// The number of epochs that fit into one request; at least one.

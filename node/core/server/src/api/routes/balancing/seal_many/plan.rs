@@ -1,7 +1,10 @@
 //! Divides a request's epochs among actions. Small epochs that may share a block also share an action, and so its signature.
 //!
 //! An action's nonce comes from the idempotency key and its first epoch. A retry may name other epochs than the first attempt, so the
-//! plan repeats every action that the ledger remembers under the key, and groups only the remaining epochs.
+//! plan keeps every action that the ledger remembers under the key, and groups only the remaining epochs.
+//!
+//! Attempts that are in flight together collide only if their actions begin with the same epoch. Otherwise both seal the epochs that they
+//! have in common, and the later one normally finds nothing to do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,17 +14,21 @@ use protocol::input::nonce::part_nonce;
 use crate::backend::Grouping;
 
 /// One action of a request.
-#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Part {
     pub(super) range: EpochRange,
     /// The requested epochs that it answers. A remembered action may have others too.
     pub(super) epochs: Vec<Epoch>,
+    /// Set for a remembered action that has other epochs too. It isn't repeated, because its nonce may expire on the way.
+    pub(super) known_outcome: Option<Outcome>,
 }
 
 impl Part {
     fn of(range: EpochRange, epoch: Epoch) -> Part {
-        let epochs = vec![epoch];
-        Part { range, epochs }
+        Part {
+            range,
+            epochs: vec![epoch],
+            known_outcome: None,
+        }
     }
 
     pub(super) fn action(&self) -> Action {
@@ -42,7 +49,7 @@ pub(super) fn single(epochs: &[Epoch]) -> Vec<Part> {
     epochs.iter().map(part).collect()
 }
 
-/// The actions for these ascending epochs. If they are `ordered`, no new action has more than one.
+/// The actions for these ascending epochs. With `is_ordered`, no new action has more than one.
 pub(super) fn grouped(
     ledger: &Ledger,
     epochs: &[Epoch],
@@ -61,8 +68,8 @@ pub(super) fn grouped(
     let mut parts = Vec::<Part>::new();
     for &epoch in epochs {
         match (parts.last_mut(), remembered.get(&epoch)) {
-            (Some(part), Some(range)) if part.range == *range => part.epochs.push(epoch),
-            (_, Some(range)) => parts.push(Part::of(*range, epoch)),
+            (Some(part), Some(earlier)) if part.range == earlier.range => part.epochs.push(epoch),
+            (_, Some(earlier)) => parts.push(Part::of(earlier.range, epoch)),
             (Some(part), None) if may_join(part, epoch) => {
                 part.range.last = epoch;
                 part.epochs.push(epoch);
@@ -70,20 +77,33 @@ pub(super) fn grouped(
             (_, None) => parts.push(Part::of(EpochRange::of(epoch), epoch)),
         }
     }
+
+    for part in &mut parts {
+        if part.epochs.len() < part.range.epochs().count() {
+            part.known_outcome = remembered
+                .get(&part.epochs[0])
+                .map(|earlier| earlier.outcome.clone());
+        }
+    }
     parts
 }
 
-/// The epochs that earlier attempts with this key have dealt with, each with the range of its action.
-fn remembered(
-    ledger: &Ledger,
+/// An action of an earlier attempt.
+#[derive(Clone, Copy)]
+struct Earlier<'a> {
+    range: EpochRange,
+    outcome: &'a Outcome,
+}
+
+/// The epochs that earlier attempts with this key have dealt with, each with the first action that did.
+fn remembered<'a>(
+    ledger: &'a Ledger,
     epochs: &[Epoch],
     key: Nonce,
     grouping: &Grouping,
-) -> BTreeMap<Epoch, EpochRange> {
-    let possible_starts = |epoch: &Epoch| {
-        let epoch = *epoch;
-        (0..EpochRange::MAX_EPOCHS).filter_map(move |back| epoch.earlier(back))
-    };
+) -> BTreeMap<Epoch, Earlier<'a>> {
+    let possible_starts =
+        |&epoch: &Epoch| (0..EpochRange::MAX_EPOCHS).filter_map(move |back| epoch.earlier(back));
     let starts = BTreeSet::from_iter(epochs.iter().flat_map(possible_starts));
 
     let mut found = BTreeMap::new();
@@ -92,14 +112,23 @@ fn remembered(
             signer: grouping.signer,
             nonce: part_nonce(key, start.get()),
         };
-        match ledger.remembered(&id) {
-            Some((_, Outcome::EpochsSealed { range, seals, .. })) => {
-                found.extend(range.epochs().take(seals.len()).map(|epoch| (epoch, *range)));
+        let Some(outcome) = ledger.remembered_without_seals(&id) else {
+            continue;
+        };
+        let (range, turns) = match outcome {
+            Outcome::EpochsSealed { range, seals, .. } => (*range, seals.len()),
+            _ => (EpochRange::of(start), 1),
+        };
+
+        let earlier = Earlier { range, outcome };
+        for epoch in range.epochs().take(turns) {
+            let known = found.entry(epoch).or_insert(earlier);
+            if outcome
+                .index()
+                .is_some_and(|index| Some(index) < known.outcome.index())
+            {
+                *known = earlier;
             }
-            Some((_, Outcome::EpochSealed { .. })) => {
-                found.insert(start, EpochRange::of(start));
-            }
-            _ => {}
         }
     }
     found
