@@ -66,7 +66,7 @@ fn a_range_makes_the_block_and_the_events_of_its_single_epochs() {
 
 #[test]
 fn a_range_ends_with_the_first_epoch_that_has_a_held_asset() {
-    let lines = ["settle a 1 5, a 2 5, b 2 5, a 3 5", "audit b 1 alice"];
+    let lines = ["settle a 1 5, a 2 5, b 2 5, a 3 5", "audit b 1 a1"];
     let mut cluster = cluster_after(5, &lines);
     assert_eq!(counts(cluster.act(range(1, 3))), (vec![1, 1], 1));
     assert_eq!(counts(cluster.act(range(3, 3))), (vec![1], 0));
