@@ -347,12 +347,15 @@ impl Book {
         }
         let is_exempt = matches!(
             envelope.action,
-            Action::KnowRules { .. } | Action::AdoptRules { .. } | Action::Endorse { .. }
+            Action::KnowRules { .. }
+                | Action::AdoptRules { .. }
+                | Action::Endorse { .. }
+                | Action::SealEpochs { .. }
         );
         if envelope.newer && !is_exempt && self.oracle.in_force == Rules::One {
             return Err("rules_too_old".into());
         }
-        if envelope.action_bytes[0] >= 34 && self.oracle.in_force <= Rules::Two {
+        if (34..=46).contains(&envelope.action_bytes[0]) && self.oracle.in_force <= Rules::Two {
             return Err("rules_too_old".into());
         }
         if (39..=43).contains(&envelope.action_bytes[0]) && self.oracle.in_force < Rules::Four {
