@@ -82,7 +82,8 @@ fn without_route(vector: &Value) -> Action {
         }
         "SealEpochs" => {
             let epoch = |name: &str| serde_json::from_value(fields[name].clone()).expect("an epoch");
-            let (first, last) = (epoch("first"), epoch("last"));
+            let first = epoch("first");
+            let last = epoch("last");
             Action::SealEpochs {
                 range: ledger::EpochRange { first, last },
             }
