@@ -133,13 +133,19 @@ fn elections(statuses: &[&Status], has_recent_faults: bool) -> Option<String> {
     if count < MANY_ELECTIONS && round_trip < heartbeat {
         return (count > 0).then_some(seen);
     }
+
+    let condition = if round_trip < heartbeat {
+        "Unless restarts explain that"
+    } else {
+        "If the round trips stay that long"
+    };
     // A heartbeat must be answered before the next one, even if a packet is lost.
     let advised = (round_trip.saturating_mul(5) / 2)
         .max(heartbeat.saturating_mul(2))
         .min(10_000)
         .next_multiple_of(100);
     Some(format!(
-        "{seen}, with round trips of up to {round_trip} ms and a heartbeat of {heartbeat} ms. Unless restarts explain that, set [timing] \
+        "{seen}, with round trips of up to {round_trip} ms and a heartbeat of {heartbeat} ms. {condition}, set [timing] \
          heartbeat_ms = {advised}, election_min_ms = {}, election_max_ms = {} in all cluster files, and restart the nodes one at a time",
         advised * 3,
         advised * 4
@@ -240,5 +246,13 @@ mod tests {
         assert_eq!(note(1, 1), "1 election(s) in the last ten minutes");
         assert!(note(3, 1).contains("heartbeat_ms = 200, election_min_ms = 600, election_max_ms = 800"));
         assert!(note(0, 290).contains("heartbeat_ms = 800, election_min_ms = 2400, election_max_ms = 3200"));
+    }
+
+    #[test]
+    fn restarts_are_offered_as_a_cause_of_elections_but_not_of_long_round_trips() {
+        let note = |count, round_trip| elections(&[&status(count, round_trip)], false).expect("a note");
+        assert!(note(3, 99).contains("Unless restarts explain that, set"));
+        assert!(note(0, 100).contains("If the round trips stay that long, set"));
+        assert!(note(3, 100).contains("If the round trips stay that long, set"));
     }
 }
