@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
-use server::base::config::{Actors, Cluster, SHIPPED, Tls};
+use server::base::config::{Actors, Cluster, Retention, SHIPPED, Tls};
 
 use super::page::Page;
 
@@ -38,10 +38,11 @@ fn file_with(header: &str, line: &str) -> String {
     }
 }
 
-fn settings(text: &str) -> (Cluster, Actors, Tls) {
+fn settings(text: &str) -> (Cluster, Actors, Retention, Tls) {
     (
         Cluster::parse("cluster.toml", text).expect(text),
         Actors::parse("cluster.toml", text).expect(text),
+        Retention::parse("cluster.toml", text).expect(text),
         Tls::parse("cluster.toml", text).expect(text),
     )
 }

@@ -11,6 +11,7 @@ mod host_files;
 mod hosts;
 mod late_signatures;
 mod market;
+mod own_files;
 mod ppa_invoices;
 mod reads;
 mod renewal;

@@ -8,7 +8,6 @@ use protocol::response::node::status::Status;
 
 use super::progress::Progress;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
-use super::support::sealing::EpochList;
 use super::support::{client, held, sealing};
 use super::{Failure, text};
 use server::client::{ApiRequest, Client};
@@ -123,10 +122,10 @@ impl Command {
 
 /// Leaves out the epochs that need no seal. Every node would load them from its archive, and a capped pool's shares could move.
 async fn without_up_to_date(client: &Client, epochs: &[u64]) -> Result<Vec<u64>, Failure> {
-    let up_to_date = match EpochList::read(client, epochs).await {
+    let up_to_date = match sealing::needing_no_seal(client, epochs).await {
         // Sealing doesn't depend on this read, and has its own refusals, which say more.
         Err(Failure::Refused(_)) => return Ok(epochs.to_vec()),
-        list => list?.up_to_date(),
+        found => found?,
     };
     Ok(epochs
         .iter()

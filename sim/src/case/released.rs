@@ -89,6 +89,8 @@ impl Case {
             "`settings = \"default\"`"
         } else if case.settings == NodeSettings::Archiving {
             "`settings = \"archiving\"`"
+        } else if case.settings == NodeSettings::Correctable {
+            "`settings = \"correctable\"`"
         } else {
             return Ok(Case::of(case));
         };

@@ -1,7 +1,7 @@
 //! Whether the nodes run with a real node's settings, and which values the seed chose otherwise.
 
 use serde::{Deserialize, Serialize};
-use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
+use server::base::config::{Archiving, Cluster, Limits, Log, Retention, Sealing, Timing};
 
 use super::RunSpec;
 
@@ -15,6 +15,8 @@ pub(crate) enum NodeSettings {
     Drawn,
     /// A real node's, except that it keeps no sealed epoch in memory, so that a short run uses the archive with every seed.
     Archiving,
+    /// A jointly founded node's, except that two epochs share their files, so that they leave the correction window in a short run.
+    Correctable,
 }
 
 /// Tells the reader of a report how to avoid drawn settings.
@@ -38,7 +40,7 @@ impl std::fmt::Display for DrawnSetting {
 
 impl RunSpec {
     /// The settings of this case's `cluster` that differ from the defaults although the user didn't choose them.
-    pub(crate) fn drawn_settings(&self, cluster: &Cluster) -> Vec<DrawnSetting> {
+    pub(crate) fn drawn_settings(&self, cluster: &Cluster, retention: Retention) -> Vec<DrawnSetting> {
         if self.settings != NodeSettings::Drawn {
             return Vec::new();
         }
@@ -51,15 +53,26 @@ impl RunSpec {
             timing: self.timing.map_or_else(Timing::default, |own| own.0),
             ..cluster.clone()
         };
-        let pairs = drawable(cluster).into_iter().zip(drawable(&defaults));
+        let pairs = drawable(cluster, retention)
+            .into_iter()
+            .zip(drawable(&defaults, self.default_retention()));
         let settings = pairs.map(|((key, value), (_, default))| DrawnSetting { key, value, default });
         settings
             .filter(|setting| setting.value != setting.default)
             .collect()
     }
+
+    /// What the cluster file of a real node has if nobody edits it.
+    pub(crate) fn default_retention(&self) -> Retention {
+        if self.parties {
+            Retention::FOUNDED
+        } else {
+            Retention::default()
+        }
+    }
 }
 
-fn drawable(cluster: &Cluster) -> [(&'static str, serde_json::Value); 12] {
+fn drawable(cluster: &Cluster, retention: Retention) -> [(&'static str, serde_json::Value); 13] {
     let Cluster {
         log,
         archive,
@@ -74,6 +87,7 @@ fn drawable(cluster: &Cluster) -> [(&'static str, serde_json::Value); 12] {
         ("log.segment_bytes", log.segment_bytes.into()),
         ("log.batch_bytes", log.batch_bytes.into()),
         ("archive.after_epochs", archive.after_epochs.into()),
+        ("archive.correctable_seals", retention.correctable_seals.into()),
         ("archive.keep_seals", archive.keep_seals.into()),
         ("archive.most_seals", archive.most_seals.into()),
         ("archive.cache_statements", archive.cache_statements.into()),

@@ -50,7 +50,7 @@ fn settings_note(case: &RunSpec) -> io::Result<Option<String>> {
     let setup =
         ClusterSetup::of(case, &case.joiners(), std::sync::Arc::default()).map_err(io::Error::other)?;
     let drawn = Vec::from_iter(
-        case.drawn_settings(&setup.cluster)
+        case.drawn_settings(&setup.cluster, setup.retention)
             .iter()
             .map(ToString::to_string),
     );

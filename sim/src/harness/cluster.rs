@@ -1,4 +1,4 @@
-//! Runs the production node (`start`) on the simulated disk, network and clock.
+//! Runs the production node (`start_node`) on the simulated disk, network and clock.
 //!
 //! - [`ClusterSetup`] derives the configuration, the genesis and the keys from the case and its seed.
 //! - Each node's process samples its own state into the [`ClusterView`].
@@ -17,11 +17,11 @@ use checkers::wording::short;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
 use server::backend::NodeStatus;
-use server::base::config::Cluster;
+use server::base::config::{Cluster, Retention};
 use server::base::seams::Seams;
 use server::byzantine::ByzantineConfig;
 use server::gateway::{Backend as _, Gateway};
-use server::start::{NodeConfig, start};
+use server::start::{NodeConfig, NodeOptions, start_node};
 use tokio::time::{sleep, timeout};
 
 use crate::case::settings::NodeSettings;
@@ -291,6 +291,7 @@ pub struct ClusterSetup {
     seed: u64,
     /// The cluster configuration.
     pub cluster: Cluster,
+    pub(crate) retention: Retention,
     pub(crate) genesis: Genesis,
     /// The Byzantine nodes. A node whose ledger is corrupt must detect that itself.
     corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -317,6 +318,7 @@ impl ClusterSetup {
         Ok(ClusterSetup {
             seed: case.seed,
             cluster,
+            retention: Retention::parse("the simulated cluster", &text).map_err(|e| e.to_string())?,
             genesis: genesis(case),
             corrupt: case.corrupt.clone(),
             wrong_from_ms: case.wrong_from_ms(),
@@ -354,6 +356,14 @@ impl ClusterSetup {
         }
     }
 
+    /// The options that a node starts with.
+    pub(crate) fn options(&self) -> NodeOptions {
+        NodeOptions {
+            retention: self.retention,
+            ..NodeOptions::default()
+        }
+    }
+
     /// The program that each node's machine runs.
     pub fn program(&self) -> Program {
         let setup = self.clone();
@@ -386,15 +396,17 @@ fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
         );
     }
 
-    let drawn = draw_settings(case);
-    text += match case.settings {
-        NodeSettings::Default => "",
-        NodeSettings::Drawn => &drawn,
+    let correctable_seals = case.default_retention().correctable_seals;
+    text + &match case.settings {
+        NodeSettings::Default => format!("[archive]\ncorrectable_seals = {correctable_seals}"),
+        NodeSettings::Drawn => draw_settings(case),
         NodeSettings::Archiving => {
-            "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0"
+            "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0".to_owned()
         }
-    };
-    text
+        NodeSettings::Correctable => {
+            format!("[archive]\nafter_epochs = 2\ncorrectable_seals = {correctable_seals}")
+        }
+    }
 }
 
 /// Draws the settings of the cluster file. Each is drawn even if the case overrides it, so that the later ones stay the same.
@@ -431,11 +443,18 @@ fn draw_settings(case: &RunSpec) -> String {
     // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.
     let batch_bytes = rng.pick(&[4 << 10, 2 << 20]);
 
+    // Only parties have a sealing policy with a correction window. The low limit ends the wait of the older epochs early.
+    let correctable_seals = if case.parties {
+        *rng.pick(&[0, 20, 50_000, 50_000])
+    } else {
+        0
+    };
+
     format!(
         "[log]\nsnapshot_after_entries = {snapshot_after_entries}\nkeep_entries = {keep_entries}\nsegment_bytes = {segment_bytes}\n\
          batch_bytes = {batch_bytes}\n\
          [archive]\nafter_epochs = {after_epochs}\nkeep_seals = {keep_seals}\nmost_seals = {most_seals}\n\
-         cache_statements = {cache_statements}\n\
+         cache_statements = {cache_statements}\ncorrectable_seals = {correctable_seals}\n\
          [limits]\nbody_bytes = {body_bytes}\n\
          [timing]\nrequest_ms = {request_ms}\n\
          [seal]\nauto = {auto}\ngrace_epochs = {grace_epochs}",
@@ -564,6 +583,7 @@ impl Sampler<'_> {
 async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     let id = machine.id;
     let mut config = setup.config(id);
+    let options = setup.options();
     let view = setup.view;
     let wrong_from_ms = setup.wrong_from_ms.get(&id);
     if wrong_from_ms.is_some_and(|from_ms| machine.time.now_ms() < *from_ms) {
@@ -580,7 +600,9 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start(config, seams).await.map_err(|e| e.to_string())?;
+    let node = start_node(options, config, seams)
+        .await
+        .map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();
     let process = Process {
         boot: machine.boot,

@@ -28,7 +28,7 @@ use crate::harness::cluster::{ClusterSetup, ClusterView, sound_gateways};
 use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
-use crate::harness::observer::Observer;
+use crate::harness::observer::{CorrectableEpochs, Observer};
 use crate::program::{self, Programs};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
@@ -141,6 +141,7 @@ impl<'a> Run<'a> {
         let roster = Roster::new(nodes, plan.orders().len());
         let mut observer = new_observer(case, &plan, &view, &roster);
         let setup = ClusterSetup::of(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        observer.correctable = CorrectableEpochs::new(setup.retention.policy(&setup.cluster.archive));
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
         // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
@@ -316,7 +317,9 @@ impl<'a> Run<'a> {
         let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
         result.add_programs(self.programs.finish(self.world.now_ms()));
         result.deliveries = std::mem::take(&mut self.observer.deliveries);
-        result.drawn_settings = self.case.drawn_settings(&self.setup.cluster);
+        result.drawn_settings = self
+            .case
+            .drawn_settings(&self.setup.cluster, self.setup.retention);
 
         let report = &mut result.report;
         report.add_lasting(self.observer.lasting_periods(), &result.deliveries);

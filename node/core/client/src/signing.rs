@@ -11,7 +11,7 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::LIFETIME_MS;
-use ledger::{Action, ClusterId, Digest, Genesis, Nonce, PublicKey, Timestamp};
+use ledger::{Action, ClusterId, Digest, Epoch, Genesis, Nonce, PublicKey, Timestamp};
 use parking_lot::Mutex;
 use proofs::keys::{public, sign_envelope};
 use protocol::signable::{SentId, Signable, Write};
@@ -20,6 +20,7 @@ use tokio::time::Instant;
 
 use crate::attempt::{Attempt, CallState, Effect, Reply};
 use crate::reader_token;
+use crate::seal_plan::{SealPlan, Sealed};
 use crate::{ApiRequest, Client, Error, RawResponse, environment};
 
 /// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's time.
@@ -275,24 +276,39 @@ impl Exchange<'_> {
         self.submit(random_nonce(state)?, &action, "", state).await
     }
 
-    /// Seals the epochs one after the other. Like the route, it stops at a held epoch, and leaves an error to the next request.
+    /// Seals the epochs in their order. Like the route, it stops at a held epoch, and leaves an error to the next request.
     async fn seal_epochs(&mut self, signable: Signable, state: &mut CallState) -> Attempt {
+        let epoch_of = |(nonce, action): &(Nonce, Action)| Some((*nonce, action.epochs_to_seal().next()?));
+        let epochs: Vec<(Nonce, Epoch)> = signable.actions.iter().filter_map(epoch_of).collect();
+        let mut plan = SealPlan::new(&epochs);
+
         let mut results = Vec::new();
-        for (nonce, action) in &signable.actions {
-            let Action::SealEpoch { epoch, .. } = action else {
-                break;
-            };
-            let sealed = match self.submit(*nonce, action, signable.query, state).await? {
-                Ok(Reply { response, .. }) if response.is_ok() => parsed(&response),
-                failed if results.is_empty() => return Ok(failed),
+        while let Some((nonce, action)) = plan.next_action() {
+            let is_range = matches!(action, Action::SealEpochs { .. });
+            let answers = match self.submit(nonce, &action, signable.query, state).await? {
+                Ok(reply) if reply.response.is_ok() => epoch_results(&action, parsed(&reply.response)),
+                // An older member can't read a range, and a key beyond its budget may seal only single epochs.
+                Ok(reply) if is_range && rules_out_range(&reply.response) => {
+                    plan.refuse_ranges();
+                    continue;
+                }
+                // A range may have taken effect. Only a retry of this call repeats its nonce, and the next request wouldn't.
+                failed if is_range || results.is_empty() => return Ok(failed),
                 _ => break,
             };
-            let seals = sealed["seals"].as_array().map_or(0, Vec::len);
-            results.push(json!({"epoch": epoch.get(), "index": sealed["index"], "seals": seals, "held": sealed["held"]}));
-            if sealed["held"] != json!([]) {
+
+            let goes_on = answers
+                .last()
+                .is_some_and(|(result, _)| result["held"] == json!([]));
+            for (result, sealed) in answers {
+                plan.advance(sealed);
+                results.push(result);
+            }
+            if !goes_on {
                 break;
             }
         }
+
         let body = Value::from(results).to_string().into();
         Ok(Ok(Reply::local(200, body, self.context.now)))
     }
@@ -341,6 +357,40 @@ impl Exchange<'_> {
             }
         }
     }
+}
+
+/// Each epoch's result in the form of `balancing.sealEpochs`, from the answer to an envelope that sealed one or a range.
+fn epoch_results(action: &Action, answer: Value) -> Vec<(Value, Sealed)> {
+    if let Action::SealEpoch { epoch, .. } = action {
+        let seals = answer["seals"].as_array().map_or(&[][..], Vec::as_slice);
+        let sealed = Sealed {
+            seals: seals.len(),
+            has_corrections: seals.iter().any(|seal| seal["version"] != 0),
+        };
+        let result = json!({"epoch": epoch.get(), "index": answer["index"], "seals": seals.len(), "held": answer["held"]});
+        return vec![(result, sealed)];
+    }
+
+    let Value::Array(results) = answer else {
+        return Vec::new();
+    };
+    let with_count = |result: Value| {
+        let seals = result["seals"].as_u64().and_then(|count| count.try_into().ok());
+        let sealed = Sealed {
+            seals: seals.unwrap_or(usize::MAX),
+            // A range's answer has only counts.
+            has_corrections: false,
+        };
+        (result, sealed)
+    };
+    results.into_iter().map(with_count).collect()
+}
+
+/// Whether a node has refused a range for a reason that a prompt retry wouldn't remove.
+fn rules_out_range(response: &RawResponse) -> bool {
+    let is_temporary = matches!(response.status, 408 | 429 | 500..);
+    let code = &parsed(response)["error"]["code"];
+    response.now.is_some() && (!is_temporary || code == "member_version_unknown" || code == "awaiting_seals")
 }
 
 /// A random nonce that is the same for all attempts of a call.

@@ -30,14 +30,14 @@ use self::log_queue::LogQueue;
 use super::printed_commands::quoted;
 use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
-use server::base::config::Actors;
+use server::base::config::{Actors, Retention};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::host_certificate;
 use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
-use server::start::{Home, NodeConfig, StartError, start_encrypted};
+use server::start::{Home, NodeConfig, NodeOptions, StartError, start_node};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must raise its alarm.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
@@ -136,6 +136,9 @@ impl Node {
     async fn serve(self, log: Arc<LogQueue>) -> Result<(), Failure> {
         let (cluster, file) = cluster_file::of(&self.place)?;
         let actors = file.as_deref().map_or(Ok(Actors::default()), Actors::read)?;
+        let retention = file
+            .as_deref()
+            .map_or(Ok(Retention::default()), Retention::read)?;
         if cluster.node(self.id).is_none() {
             let ids: Vec<String> = cluster.nodes.iter().map(|node| node.id.to_string()).collect();
             return Err(Failure::Usage(format!(
@@ -279,7 +282,13 @@ impl Node {
                 .await
                 .map_err(unusable)?;
         }
-        let node = start_encrypted(home, actors, encryption, config, seams)
+        let options = NodeOptions {
+            home,
+            actors,
+            encryption,
+            retention,
+        };
+        let node = start_node(options, config, seams)
             .await
             .map_err(|error| not_started(error, &directory))?;
         disk_location::stamp(&directory).map_err(unusable)?;

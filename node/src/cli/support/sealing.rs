@@ -58,6 +58,28 @@ impl EpochList {
     }
 }
 
+/// Those of these consecutive epochs that need no seal, including empty ones.
+pub(in crate::cli) async fn needing_no_seal(
+    client: &Client,
+    epochs: &[u64],
+) -> Result<BTreeSet<u64>, Failure> {
+    let mut found = BTreeSet::new();
+    for page in epochs.chunks(PAGE) {
+        let end = page[page.len() - 1] + 1;
+        let ask = ApiRequest::of(&Epochs::new().before(end).limit(page.len()).empty(true));
+        let answer = client.call(0, &ask).await?;
+        // An older node lists only the epochs in which anything is booked.
+        if answer.code() == "unknown_parameter" {
+            return Ok(EpochList::read(client, epochs).await?.up_to_date());
+        }
+
+        let listed: Vec<EpochSummary> = answer.parse(&ask.action)?;
+        let up_to_date = listed.iter().filter(|listed| listed.up_to_date == Some(true));
+        found.extend(up_to_date.map(|listed| listed.epoch));
+    }
+    Ok(found)
+}
+
 /// Seals ascending epochs, and returns those in which there was anything to seal. `key` is the idempotency key.
 ///
 /// # Errors

@@ -11,6 +11,7 @@ use super::entry::{Action, Nonce};
 use super::model::Statement;
 use super::orders::{Clearing, TRADED};
 use super::parties::Parties;
+use super::parties::SEALED_BY_NODE;
 use crate::oracle::subject::{Applied, Subject};
 use crate::wording::{list, or_none};
 
@@ -315,6 +316,11 @@ impl<S: Subject> Comparison<S> {
     /// Records an entry's first answers and updates the coverage counters. `seals_before` is the number of seals before the entry.
     fn record_entry(&mut self, index: u64, applied: book::Applied, seals_before: usize) {
         applied.reached.iter().for_each(|what| self.count(what));
+        let sealed_by_nodes = applied.reached.iter().filter(|what| **what == SEALED_BY_NODE);
+        if sealed_by_nodes.count() > 1 {
+            self.count("a wave of epochs sealed by a node's key");
+        }
+
         let seals_epoch = |answered: &book::Answered| {
             !answered.duplicate && matches!(&answered.answer, Answer::Epoch(seals, _) if !seals.is_empty())
         };

@@ -14,7 +14,7 @@ use checkers::history::services::Services;
 use futures::future::join_all;
 use ledger::Genesis;
 use parking_lot::Mutex;
-use server::base::config::Cluster;
+use server::base::config::{Cluster, Retention};
 
 use super::links::Links;
 use super::processes::Processes;
@@ -272,7 +272,7 @@ impl Run<'_> {
         RunReport {
             trade,
             deliveries: self.seen.take().deliveries,
-            drawn_settings: self.case.drawn_settings(&self.cluster),
+            drawn_settings: self.case.drawn_settings(&self.cluster, Retention::default()),
             ..report.into()
         }
     }

@@ -12,7 +12,7 @@ use ledger::{AssetId, Epoch, NodeId, Revision};
 use server::backend::NodeStatus;
 use server::base::seams::Seams;
 use server::gateway::{Backend as _, Gateway};
-use server::start::{Home, start_at};
+use server::start::{Home, NodeOptions, start_node};
 
 use super::certificates::{Certificates, Certified};
 use super::market::Market;
@@ -120,7 +120,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         return std::future::pending().await;
     }
 
-    let (home, config) = {
+    let (options, config) = {
         let site = site.borrow();
         let home = Home {
             lineage: site.lineages[&id].clone(),
@@ -130,7 +130,13 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         if site.recovered_on == Some(id) {
             config.falsify = None;
         }
-        (home, config)
+        (
+            NodeOptions {
+                home,
+                ..site.setup.options()
+            },
+            config,
+        )
     };
     let seams = Seams {
         disk: Arc::new(machine.disk),
@@ -138,7 +144,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start_at(home, config, seams)
+    let node = start_node(options, config, seams)
         .await
         .map_err(|error| error.to_string())?;
     site.borrow_mut().gateways.insert(id, node.gateway().clone());

@@ -10,6 +10,7 @@
 mod blocks;
 mod changes;
 mod connectivity;
+mod correctable;
 mod hung_disks;
 mod lasting;
 mod progress;
@@ -50,6 +51,7 @@ use crate::workload::roster;
 use self::blocks::Blocks;
 use self::changes::Changes;
 use self::connectivity::{Connectivity, Debounce};
+pub(crate) use self::correctable::CorrectableEpochs;
 use self::hung_disks::HungDisks;
 use self::lasting::LastingWatch;
 use self::time::LedgerTime;
@@ -88,6 +90,7 @@ pub struct Observer {
     /// The number of samples in which a node knew that its link with the leader was broken.
     pub(crate) broken_links: u64,
     retention: Retention,
+    pub(crate) correctable: CorrectableEpochs,
     waiters: Waiters,
     ceiling: Ceiling,
     pace: Pace,
@@ -160,6 +163,7 @@ impl Observer {
             broken_links: 0,
             next_retention_ms: RETENTION_INTERVAL_MS,
             retention: Retention::default(),
+            correctable: CorrectableEpochs::default(),
             waiters: Waiters::default(),
             ceiling: Ceiling::default(),
             pace: Pace::default(),
@@ -312,6 +316,7 @@ impl Observer {
 
         if ledger.applied() != self.applied.get(&node).copied() {
             self.deliveries.look(now, node, ledger, is_healthy);
+            self.correctable.look(node, ledger, &mut self.watch);
         }
 
         LedgerSample {

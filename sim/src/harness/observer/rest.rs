@@ -9,7 +9,7 @@ use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
 use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
-use super::{Observer, membership_converged, view};
+use super::{CorrectableEpochs, Observer, membership_converged, view};
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::workload::rest::Goal;
@@ -49,7 +49,7 @@ impl Observer {
         };
 
         self.healthy_nodes(world).iter().all(|(host, gateway)| {
-            away == Some(host.id()) || leftovers(host, gateway, cluster, keep).is_empty()
+            away == Some(host.id()) || leftovers(host, gateway, cluster, &self.correctable, keep).is_empty()
         })
     }
 
@@ -122,7 +122,13 @@ impl Observer {
     pub fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
         let now = world.now_ms();
         for (host, gateway) in self.healthy_nodes(world) {
-            let violations = leftovers(host, &gateway, cluster, cluster.log.keep_entries);
+            let violations = leftovers(
+                host,
+                &gateway,
+                cluster,
+                &self.correctable,
+                cluster.log.keep_entries,
+            );
             self.watch.complain(now, "upkeep", violations);
 
             let ledger = gateway.ledger().read();
@@ -158,7 +164,13 @@ impl Observer {
 
 /// Describes what an idle node wrongly keeps in memory or on its disk after an ordered snapshot. A leader may keep `leader_keeps`
 /// entries, because it purges its last ones only when the next entry arrives.
-fn leftovers(host: &Host, gateway: &Gateway, cluster: &Cluster, leader_keeps: u64) -> Vec<String> {
+fn leftovers(
+    host: &Host,
+    gateway: &Gateway,
+    cluster: &Cluster,
+    correctable: &CorrectableEpochs,
+    leader_keeps: u64,
+) -> Vec<String> {
     let node = host.id();
     let status = gateway.status();
     let pending = status.pending;
@@ -168,11 +180,11 @@ fn leftovers(host: &Host, gateway: &Gateway, cluster: &Cluster, leader_keeps: u6
     let unarchived = match ledger.next_archive_task() {
         Some(ArchiveTask::Epoch(epoch)) => Some(epoch),
         Some(ArchiveTask::Group(epochs)) => epochs.first().map(ArchivedEpoch::epoch),
-        None => ledger
-            .due_for_archive(&cluster.archive.policy())
-            .concat()
-            .first()
-            .copied(),
+        None => {
+            let may_keep = correctable.may_keep(&ledger);
+            let old_enough = ledger.due_for_archive(&cluster.archive.policy()).concat();
+            old_enough.into_iter().find(|epoch| !may_keep.contains(epoch))
+        }
     };
     let in_memory = [
         (pending > 0).then(|| format!("{pending} pending requests that no client waits for")),

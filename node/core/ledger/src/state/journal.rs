@@ -252,10 +252,14 @@ impl Book {
         self.statements.is_empty() && !self.clearings.is_empty()
     }
 
-    /// Whether the epoch can be archived once its blocks are certified. The root is never sealed, so it may be open.
+    /// Whether any asset has statements that no seal covers. The root is never sealed, so it doesn't count.
+    pub(crate) fn has_unsealed(&self) -> bool {
+        self.open.len() > usize::from(self.open.contains(ROOT_HANDLE))
+    }
+
+    /// Whether the epoch can be archived once its blocks are certified.
     pub(crate) fn is_closed(&self) -> bool {
-        (self.sealed > 0 || self.has_only_clearings())
-            && self.open.len() == usize::from(self.open.contains(ROOT_HANDLE))
+        (self.sealed > 0 || self.has_only_clearings()) && !self.has_unsealed()
     }
 
     /// Appends a statement to the book and to both journals.

@@ -1,5 +1,5 @@
 //! The books that are in memory, with indexes that spare the work after each block a scan of them. During an import or a correction,
-//! a whole year of epochs may be waiting here.
+//! a whole year of epochs may be waiting here, and small days stay for as long as their values may be corrected.
 //!
 //! Every change goes through [`ResidentBooks::entry`]. Callers change one book many times in a row, so it is indexed only when they
 //! turn to another, or call [`ResidentBooks::update_indexes`]. The indexes are current between log entries.
@@ -9,7 +9,7 @@ use crate::base::epoch_set::{EpochSet, only};
 use crate::base::units::Epoch;
 use crate::state::archive::MemoryUsage;
 use crate::state::journal::Book;
-use std::ops::{Deref, RangeInclusive};
+use std::ops::{Deref, Range, RangeInclusive};
 use std::sync::Arc;
 
 /// The books in memory, by epoch.
@@ -26,6 +26,7 @@ struct Indexes {
     usage: MemoryUsage,
     sealed: EpochSet,
     closed: EpochSet,
+    unsealed: EpochSet,
     unplanned: EpochSet,
 }
 
@@ -35,6 +36,7 @@ struct Summary {
     usage: MemoryUsage,
     is_sealed: bool,
     is_closed: bool,
+    has_unsealed: bool,
     has_block: bool,
 }
 
@@ -44,6 +46,7 @@ impl Summary {
             usage: MemoryUsage::of(book),
             is_sealed: book.sealed > 0,
             is_closed: book.is_closed(),
+            has_unsealed: book.has_unsealed(),
             has_block: book.sealed > 0 || !book.clearings.is_empty(),
         }
     }
@@ -56,6 +59,7 @@ impl Indexes {
         for (set, was_member, is_member) in [
             (&mut self.sealed, old.is_sealed, new.is_sealed),
             (&mut self.closed, old.is_closed, new.is_closed),
+            (&mut self.unsealed, old.has_unsealed, new.has_unsealed),
             (&mut self.unplanned, old.has_block, new.has_block),
         ] {
             if is_member && !was_member {
@@ -105,6 +109,11 @@ impl ResidentBooks {
         self.indexes.unplanned.remove(only(epoch));
     }
 
+    /// Whether the epoch has seals or clearings, and no plan has included it.
+    pub(crate) fn is_unplanned(&self, epoch: Epoch) -> bool {
+        self.indexes().unplanned.contains(epoch)
+    }
+
     /// Undoes [`ResidentBooks::mark_planned`] for all epochs.
     pub(crate) fn forget_plans(&mut self) {
         for (epoch, book) in self.books.iter() {
@@ -125,6 +134,11 @@ impl ResidentBooks {
     /// The ranges of epochs whose books are [closed](Book::is_closed), ascending.
     pub(crate) fn closed(&self) -> impl Iterator<Item = RangeInclusive<Epoch>> {
         ranges(&self.indexes().closed)
+    }
+
+    /// The epochs of a range whose books [have unsealed statements](Book::has_unsealed).
+    pub(crate) fn unsealed(&self, epochs: Range<u64>) -> EpochSet {
+        self.indexes().unsealed.part(epochs)
     }
 
     /// The books with seals or clearings that no plan has included, ascending.

@@ -107,6 +107,7 @@ request! {
     optional {
         before: u64 = BEFORE,
         limit: usize = LIMIT_DEFAULT_100,
+        empty: bool = ("empty", FLAG, "list consecutive epochs, even those in which nothing is booked"),
     }
 }
 

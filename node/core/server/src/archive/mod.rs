@@ -48,7 +48,7 @@ use self::content::Content;
 pub(crate) use self::file_names::is_own_file;
 use self::source::Source;
 pub(crate) use self::source::attachment;
-use crate::base::config::Archiving;
+use crate::base::config::{Archiving, Retention};
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::read_view::ReadView;
@@ -61,6 +61,7 @@ pub(crate) struct Archive {
     view: ReadView,
     attachments: Attachments,
     limits: Archiving,
+    retention: Retention,
     cluster: ClusterId,
     /// The channel to the actors. It is weak so that they stop with the state machine, which holds the sender.
     actors: mpsc::WeakUnboundedSender<ApplyEvent>,
@@ -105,6 +106,9 @@ struct ExchangeKey {
     /// The digest of the epoch's last table of statements. Its rows in a group never change.
     table: Digest,
 }
+
+/// The approximate archived size of a statement and its share of the seals, in bytes.
+pub(crate) const ARCHIVED_STATEMENT_BYTES: u64 = 64;
 
 /// The capacity of the exchange cache, in entries.
 const REMEMBERED: usize = 10_000;
@@ -153,6 +157,7 @@ impl Archive {
             view,
             attachments,
             limits,
+            retention: Retention::default(),
             cluster,
             actors,
             backlog,
@@ -174,6 +179,10 @@ impl Archive {
             compact_tables: CompactCache::default(),
             exchanged: Mutex::default(),
         }
+    }
+
+    pub(crate) fn with_retention(self, retention: Retention) -> Archive {
+        Archive { retention, ..self }
     }
 
     /// The store of the archive's files.
@@ -211,7 +220,7 @@ impl Archive {
 
     /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ between nodes.
     pub(crate) fn plan(&self, ledger: &mut Ledger) {
-        if ledger.plan_archive(&self.policy()) {
+        if ledger.plan_archive_under(&self.retention.policy(&self.limits)) {
             self.planned.store(true, Ordering::Release);
         }
     }

@@ -42,8 +42,9 @@ fn waiting(ledger: &Ledger, settings: Sealing, leads: bool) -> Vec<Waiting> {
         return Vec::new();
     }
     let end = ledger.epoch_now().get().saturating_sub(grace_epochs);
-    let due = ledger.resident_epochs().take_while(|epoch| epoch.get() < end);
-    let unsealed = due.filter(|epoch| ledger.has_unsealed(*epoch) && !ledger.is_held(*epoch));
+    let unsealed = ledger
+        .unsealed_epochs(0..end)
+        .filter(|epoch| !ledger.is_held(*epoch));
     // Only the leader finds out in which epochs a firm contract has nothing to deliver.
     let firm = leads.then(|| ledger.firm_epochs(0..end, None).next()).flatten();
     unsealed

@@ -214,11 +214,6 @@ impl Gateway {
         }
     }
 
-    /// Signs a scheduler's action with the gateway's key and offers it until it is applied.
-    pub(crate) async fn act(&self, action: Action, nonce: Nonce) -> Result<Receipt, RequestError> {
-        self.deliver_alone(action, Some(nonce)).await
-    }
-
     /// Signs an action with the node's own key and offers it until it is applied.
     pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, RequestError> {
         // This takes no request slot, because each of the node's few tasks has only one request at a time.
@@ -241,12 +236,29 @@ impl Gateway {
             forwarded: false,
             answer,
         };
+        self.enqueue(offer, outcome).await
+    }
 
-        self.inner
-            .offers
-            .send(offer)
-            .await
-            .map_err(|_| NotProposed::Stopping)?;
+    /// Offers encoded envelopes to this node's own log. They never go to another leader.
+    pub(super) async fn offer_as_leader(&self, envelopes: Vec<Bytes>) -> Result<(), NotProposed> {
+        let (answer, outcome) = oneshot::channel();
+        let offer = Offer {
+            envelopes,
+            attestations: Vec::new(),
+            // The batcher forwards no offer that has this mark.
+            forwarded: true,
+            answer,
+        };
+        self.enqueue(offer, outcome).await
+    }
+
+    async fn enqueue(
+        &self,
+        offer: Offer,
+        outcome: oneshot::Receiver<Result<(), NotProposed>>,
+    ) -> Result<(), NotProposed> {
+        let queued = self.inner.offers.send(offer).await;
+        queued.map_err(|_| NotProposed::Stopping)?;
         outcome.await.unwrap_or(Err(NotProposed::Unknown))
     }
 

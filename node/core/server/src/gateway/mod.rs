@@ -56,6 +56,7 @@ mod peer_service;
 mod read_barrier;
 mod resealer;
 mod seal_pacing;
+pub(crate) mod seal_waves;
 mod timestamp;
 mod visible_index;
 

@@ -1,15 +1,16 @@
 //! On the leader, seals the due epochs that no new statement brings to the scheduler's attention: those whose terms have changed, those
 //! with only firm contracts, and held ones whose obstacle is gone.
 //!
-//! It takes one epoch at a time, and proposes only what a dry run shows to be needed. All that it knows comes from the ledger, so
+//! It takes a [wave](super::seal_waves) of epochs at a time, and proposes only what a dry run shows to be needed. All that it knows comes from the ledger, so
 //! another leader continues the work.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{Action, Epoch, Ledger, Revision};
+use ledger::{Epoch, Ledger, Revision};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::seal_waves::{MAX_WAVE_EPOCHS, wave_len};
 use super::{Backend as _, Gateway, RequestError};
 use crate::base::config::Sealing;
 use crate::runtime::status;
@@ -17,7 +18,7 @@ use crate::runtime::status;
 /// The pause when there is nothing to do.
 const IDLE: Duration = Duration::from_secs(2);
 /// The number of epochs to process before checking for more urgent ones.
-const BATCH: usize = 64;
+const BATCH: usize = MAX_WAVE_EPOCHS;
 /// Resealing pauses while this many seals lack certificates, because their epochs can't return to the archive.
 const MAX_UNCERTIFIED: u64 = 20_000;
 /// How long an unchanged epoch that is held or unreadable is skipped at most.
@@ -105,29 +106,64 @@ impl Gateway {
         };
         let batch = raft::block_in_place(|| next_batch(&self.inner.view.read(), end, stuck));
 
-        for &epoch in &batch {
-            // A batch takes a while, so check again that this node should seal, and that the epoch is due.
-            if self.due_before(settings) <= Some(epoch.get()) {
-                return Ok(false);
-            }
-
-            // Read the revision before the check, so that a change during it makes the epoch be checked again.
-            let started = Instant::now();
-            let revision = self.inner.view.read().revision(epoch);
-            let is_needed = self.needs_seal(epoch).await;
-            // Sleep as long as the check took, so that checking a long history uses at most half a core.
-            sleep(started.elapsed()).await;
-
-            let is_done = match is_needed {
-                Some(true) => self.seal_due(epoch).await?,
-                Some(false) => true,
-                None => false,
+        let mut rest = &batch[..];
+        while !rest.is_empty() {
+            let length = {
+                let ledger = self.inner.view.read();
+                // With a lifetime cap, whether an epoch needs a seal depends on the seals before it.
+                if ledger.has_lifetime_caps() {
+                    1
+                } else {
+                    wave_len(&ledger, rest)
+                }
             };
-            if !is_done || self.inner.view.read().is_held(epoch) {
-                stuck.insert(epoch, revision);
+            let (wave, later) = rest.split_at(length);
+            rest = later;
+
+            // A batch takes a while, so check again that this node should seal, and that the epochs are due.
+            let newest = wave.iter().max().map(|epoch| epoch.get());
+            if self.due_before(settings) <= newest || !self.reseal_wave(wave, stuck).await? {
+                return Ok(false);
             }
         }
         Ok(batch.len() == BATCH)
+    }
+
+    /// Seals those of these epochs that need it. Returns whether the ledger accepted all seals.
+    async fn reseal_wave(&self, epochs: &[Epoch], stuck: &mut Stuck) -> Result<bool, RequestError> {
+        let caught_up = self.prepare_wave().await?;
+
+        let started = Instant::now();
+        let mut needed = Vec::new();
+        let mut revisions = Vec::new();
+        for &epoch in epochs {
+            // Read the revision before the check, so that a change during it makes the epoch be checked again.
+            let revision = self.inner.view.read().revision(epoch);
+            match self.needs_seal(epoch).await {
+                Some(true) => {
+                    needed.push(epoch);
+                    revisions.push(revision);
+                }
+                Some(false) if !self.inner.view.read().is_held(epoch) => {}
+                Some(false) | None => {
+                    stuck.insert(epoch, revision);
+                }
+            }
+        }
+
+        // Sleep as long as the checks took, so that checking a long history uses at most half a core.
+        sleep(started.elapsed()).await;
+        if needed.is_empty() {
+            return Ok(true);
+        }
+
+        let outcomes = self.seal_wave(caught_up, &needed).await?;
+        for ((epoch, revision), outcome) in needed.into_iter().zip(revisions).zip(&outcomes) {
+            if outcome.refusal().is_some() || self.inner.view.read().is_held(epoch) {
+                stuck.insert(epoch, revision);
+            }
+        }
+        Ok(outcomes.iter().all(|outcome| outcome.refusal().is_none()))
     }
 
     /// Whether sealing would make a seal, or tell the nodes that the epoch is held or no longer is. `None` if it can't be read.
@@ -144,18 +180,6 @@ impl Gateway {
 
         let would_be_held = !outstanding.held.is_empty();
         Some(would_be_held != self.inner.view.read().is_held(epoch))
-    }
-
-    /// Proposes to seal a due epoch, and returns whether the ledger accepted that.
-    async fn seal_due(&self, epoch: Epoch) -> Result<bool, RequestError> {
-        let action = Action::SealEpoch { epoch, under: None };
-        let has_policy = self.inner.view.read().access().policy().is_some();
-        let receipt = if has_policy {
-            self.act_as_node(action).await?
-        } else {
-            self.act(action, self.nonce()).await?
-        };
-        Ok(receipt.outcome.refusal().is_none())
     }
 }
 

@@ -17,12 +17,15 @@ const MAX_UNCERTIFIED: u64 = 50_000;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Gateway {
-    /// Waits, if the action seals an epoch, until earlier seals are certified, for at most half of the request's time.
+    /// Waits for earlier certificates if the action seals an epoch.
     pub(super) async fn pace_sealing(&self, action: &Action, until: Deadlines) {
-        if !matches!(action, Action::SealEpoch { .. } | Action::SealEpochs { .. }) {
-            return;
+        if matches!(action, Action::SealEpoch { .. } | Action::SealEpochs { .. }) {
+            self.await_certificates(until).await;
         }
+    }
 
+    /// Waits until few seals lack their certificates, for at most half of the request's time.
+    pub(super) async fn await_certificates(&self, until: Deadlines) {
         let now = Instant::now();
         let deadline = now + PATIENCE.min(until.first.saturating_duration_since(now) / 2);
         loop {

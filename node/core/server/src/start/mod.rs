@@ -31,7 +31,7 @@ pub use self::encryption::Encryption;
 pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
-use crate::base::config::{Actors, Cluster};
+use crate::base::config::{Actors, Cluster, Retention};
 use crate::base::seams::Seams;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
@@ -66,6 +66,16 @@ pub struct Home {
     pub lineage: Lineage,
     /// The directory in which the node records that it has run. Without it, only its peers notice that it has lost its disk.
     pub directory: Option<Arc<dyn Disk>>,
+}
+
+/// What a node is started with besides its [`NodeConfig`], whose fields are fixed.
+#[derive(Clone, Default)]
+#[doc(hidden)]
+pub struct NodeOptions {
+    pub home: Home,
+    pub actors: Actors,
+    pub encryption: Encryption,
+    pub retention: Retention,
 }
 
 /// A running node.
@@ -121,11 +131,37 @@ pub fn start_encrypted(
     config: NodeConfig,
     seams: Seams,
 ) -> LocalBoxFuture<'static, Result<Node, StartError>> {
+    let options = NodeOptions {
+        home,
+        actors,
+        encryption,
+        ..NodeOptions::default()
+    };
+    start_node(options, config, seams)
+}
+
+/// [`start_encrypted`] with all options.
+///
+/// # Errors
+/// See [`StartError`]. Nothing is left running after an error.
+#[doc(hidden)]
+pub fn start_node(
+    options: NodeOptions,
+    config: NodeConfig,
+    seams: Seams,
+) -> LocalBoxFuture<'static, Result<Node, StartError>> {
+    let NodeOptions {
+        home,
+        actors,
+        encryption,
+        retention,
+    } = options;
+
     Box::pin(async move {
         let setup = Setup::check(home, encryption, config, seams).await?;
 
         let (feed_sender, feed) = mpsc::unbounded_channel();
-        let state = SharedState::new(&setup, &feed_sender).await?;
+        let state = SharedState::new(&setup, retention, &feed_sender).await?;
         let machine = state.machine(&setup, feed_sender, checked_epochs::read(&setup).await);
 
         let running = replication::start(&setup, &state, machine, feed, actors).await?;

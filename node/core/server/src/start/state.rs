@@ -16,6 +16,7 @@ use super::{NodeConfig, StartError};
 use crate::archive::{self, Archive};
 use crate::audit::kept_log::KeptLog;
 use crate::backend::waiters::Waiters;
+use crate::base::config::Retention;
 use crate::checkpoint::certifier::Certifier;
 use crate::checkpoint::verifier::{Local, Verifier};
 use crate::cluster::restored;
@@ -63,6 +64,7 @@ impl SharedState {
     /// Creates the state of a node that has applied nothing. `feed` leads to the actors.
     pub(super) async fn new(
         setup: &Setup,
+        retention: Retention,
         feed: &mpsc::UnboundedSender<ApplyEvent>,
     ) -> Result<SharedState, StartError> {
         let NodeConfig { cluster, genesis, .. } = &setup.config;
@@ -77,7 +79,7 @@ impl SharedState {
         let replica = Arc::new(OnceLock::new());
         let notices = Notices::default();
         let checkpoints = Arc::new(Checkpoints::new(notices.clone()));
-        let archive = Arc::new(Archive::new(
+        let archive = Archive::new(
             view.clone(),
             Attachments::with_names(Arc::clone(&setup.seams.disk), archive::is_own_file),
             cluster.archive,
@@ -85,7 +87,8 @@ impl SharedState {
             feed.downgrade(),
             Arc::clone(&backlog),
             Arc::clone(&checkpoints),
-        ));
+        );
+        let archive = Arc::new(archive.with_retention(retention));
         Ok(SharedState {
             kept_log: genesis
                 .keeps_log()

@@ -173,7 +173,7 @@ impl View<'_> {
             Action::Access(AccessChange::Revoke(_)) => Some("a grant revoked"),
             Action::Access(AccessChange::ReplaceKey(..)) => Some("a key replaced"),
             Action::Access(AccessChange::SetAdmins(_)) => Some("the admins replaced"),
-            Action::SealEpoch { .. } if self.is_node(author) => Some("an epoch sealed by a node's key"),
+            Action::SealEpoch { .. } if self.is_node(author) => Some(super::SEALED_BY_NODE),
             _ => None,
         }
     }

@@ -22,3 +22,6 @@ pub(super) use decision::{Allowed, Decision};
 pub(super) use past::Past;
 pub(super) use roles::View;
 pub use state::Parties;
+
+/// The coverage counter of the nodes' automatic seals.
+pub(super) const SEALED_BY_NODE: &str = "an epoch sealed by a node's key";

@@ -117,8 +117,17 @@ pub(crate) struct Groups {
     pub(crate) released: BTreeSet<Epoch>,
     /// Groups to be written, oldest first. Snapshots omit them; a restored ledger plans them again.
     pub(crate) planned: VecDeque<Planned>,
-    /// The reference epoch, the newest block, the newest certified block and the expected seals at the last planning.
-    pub(crate) planned_at: Option<(u64, Option<u64>, Option<u64>, usize)>,
+    pub(crate) planned_at: Option<PlanInputs>,
+}
+
+/// The figures whose change calls for a new plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PlanInputs {
+    pub(crate) reference_epoch: u64,
+    pub(crate) newest_block: Option<u64>,
+    pub(crate) certified_block: Option<u64>,
+    pub(crate) expected_seals: usize,
+    pub(crate) first_correctable_window: Option<u64>,
 }
 
 impl Groups {

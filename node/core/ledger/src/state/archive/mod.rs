@@ -29,6 +29,7 @@ pub(crate) use group::Groups;
 pub use group::{ArchiveTask, Extent, GroupPart, Slice};
 
 pub(crate) use self::asset_bitmap::AssetBitmap;
+pub(crate) use self::group::PlanInputs;
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -46,6 +47,24 @@ pub struct EvictionPolicy {
     pub keep_seals: usize,
     /// The maximum number of statements in memory, counting only epochs with seals.
     pub keep_statements: usize,
+}
+
+/// An [`EvictionPolicy`] with the settings that came after its fields were fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct ArchivePolicy {
+    pub eviction: EvictionPolicy,
+    /// Small days stay in memory while their values may be corrected, until they have more seals than this together.
+    pub correctable_seals: usize,
+}
+
+impl From<EvictionPolicy> for ArchivePolicy {
+    fn from(eviction: EvictionPolicy) -> ArchivePolicy {
+        ArchivePolicy {
+            eviction,
+            correctable_seals: 0,
+        }
+    }
 }
 
 /// The size of the epochs with seals that are in memory.

@@ -4,10 +4,13 @@
 //! epoch, with all leaves of its blocks, so that a large epoch can be read alone.
 
 use super::grouping::window_epochs;
+use crate::base::epoch_set::only;
 use crate::base::units::Epoch;
 use crate::log::epoch_range::EpochRange;
+use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::state::archive::{ArchivedEpoch, EvictionPolicy, MemoryUsage};
 use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
 
 // A node checks a peer's files by writing them again, so these three numbers are part of the stored format.
 const MAX_COMPACT_BYTES: usize = 1 << 20;
@@ -19,6 +22,11 @@ const MAX_SHARED_SEALS: usize = EpochRange::MAX_SEALS;
 
 fn estimated_bytes(size: MemoryUsage) -> usize {
     size.statements * STATEMENT_BYTES + size.seals * SEAL_BYTES
+}
+
+/// Whether a group of this size is small enough for a compact table.
+pub(super) fn fits_compact_table(size: MemoryUsage) -> bool {
+    estimated_bytes(size) <= MAX_COMPACT_BYTES
 }
 
 impl Ledger {
@@ -42,7 +50,7 @@ impl Ledger {
 
     /// Whether sealing `next` may share a block with sealing the `earlier` epochs.
     ///
-    /// This is a forecast that only affects the archive's size. It assumes that every asset gets a seal.
+    /// This is a forecast that only affects the archive's size. It assumes that each of an epoch's own assets gets a new seal.
     #[doc(hidden)]
     pub fn may_share_block(&self, earlier: &[Epoch], next: Epoch, policy: &EvictionPolicy) -> bool {
         let Some(&first) = earlier.first() else {
@@ -55,21 +63,76 @@ impl Ledger {
             return false;
         }
 
-        let seals = self.assets.records().len();
-        let is_small_and_new = |epoch: Epoch| {
-            // Sealing books about a statement for each asset, and two for each contract.
-            let statements = 2 * self.sealing_size(epoch);
-            let window_bytes = estimated_bytes(MemoryUsage { seals, statements }) as u64 * span;
-            window_bytes <= MAX_COMPACT_BYTES as u64 && self.is_never_sealed(epoch)
+        // Each of the other earlier epochs was checked when it joined.
+        let max_seals = MAX_SHARED_SEALS / (earlier.len() + 1);
+        [first, next].into_iter().all(|epoch| {
+            self.will_join_group(epoch)
+                && (self.forecast(epoch, span)).is_some_and(|new_seals| new_seals <= max_seals)
+        })
+    }
+
+    /// An epoch that a plan has included gets files of its own for a correction, so it must not share a block.
+    fn will_join_group(&self, epoch: Epoch) -> bool {
+        let has_seals = self.epochs.get(&epoch).is_some_and(|book| book.sealed > 0);
+        !self.archive.contains(epoch) && (!has_seals || self.epochs.is_unplanned(epoch))
+    }
+
+    /// The number of seals that sealing an epoch may add; `None` if a window of `span` such epochs wouldn't fit a compact table.
+    fn forecast(&self, epoch: Epoch, span: u64) -> Option<usize> {
+        let book = self.epochs.get(&epoch);
+        let sealed = book.map_or(0, |book| book.sealed);
+        let booked = book.map_or(0, |book| book.statements.len() + book.cleared_weight);
+        let fits = |seals: usize, statements: usize| {
+            estimated_bytes(MemoryUsage { seals, statements }) as u64 * span <= MAX_COMPACT_BYTES as u64
         };
 
-        // Each of the other earlier epochs was checked when it joined.
-        (earlier.len() + 1) * seals <= MAX_SHARED_SEALS && is_small_and_new(first) && is_small_and_new(next)
+        // A large epoch is recognised without visiting the contracts.
+        if !fits(sealed, booked) {
+            return None;
+        }
+
+        // Sealing books about a statement for each asset and each value, and two for each contract.
+        let own = self.own_parties(epoch);
+        let statements = 2 * (own.assets + own.contracts + booked);
+        fits(sealed + own.assets, statements).then_some(own.assets)
     }
 
-    /// A correction goes into files of its epoch alone, so it must not share a block.
-    fn is_never_sealed(&self, epoch: Epoch) -> bool {
-        let has_seals = self.epochs.get(&epoch).is_some_and(|book| book.sealed > 0);
-        !has_seals && !self.archive.contains(epoch)
+    /// Counts what takes part in an epoch. Idle assets don't, however many the ledger has.
+    fn own_parties(&self, epoch: Epoch) -> OwnParties {
+        let book = self.epochs.get(&epoch);
+        let has_journal = |asset: &Handle| book.is_some_and(|book| book.journals.contains(*asset));
+        let mut pending: Vec<Handle> = Vec::new();
+        if let Some(book) = book {
+            pending.extend(book.journals.iter().map(|(asset, _)| asset));
+        }
+
+        // A contract's other side is sealed too, even if its own values haven't arrived.
+        let mut contracts = 0;
+        for record in self.contracts.ppas() {
+            let is_concerned = record.is_firm() || record.sides().iter().any(has_journal);
+            if is_concerned && record.served_within(only(epoch)).next().is_some() {
+                contracts += 1;
+                pending.extend(record.sides());
+            }
+        }
+
+        let mut assets = BTreeSet::from([ROOT_HANDLE]);
+        while let Some(asset) = pending.pop() {
+            if assets.insert(asset) {
+                pending.extend(self.assets.links_in(asset, epoch).upstreams());
+            }
+        }
+        OwnParties {
+            assets: assets.len(),
+            contracts,
+        }
     }
+}
+
+/// The numbers of assets and contracts that take part in an epoch.
+struct OwnParties {
+    /// Those with values, both sides of the contracts, and all their upstreams.
+    assets: usize,
+    /// Those in force that are firm or have a side with values.
+    contracts: usize,
 }

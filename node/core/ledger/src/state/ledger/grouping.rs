@@ -7,13 +7,19 @@
 //! Epochs are divided into aligned *windows* of `after_epochs` epochs, 96 at most. The evictable epochs of a window form one group,
 //! or several if they exceed the size bound. A group is due when its last epoch is old enough, or when too much is in memory,
 //! counting the seals that a large unsealed epoch will get.
+//!
+//! Correcting an archived epoch costs two files of its own. So the policy may keep a window that is small enough for a compact table
+//! until it has left the sealing policy's correction window.
 
+use super::compact_groups::fits_compact_table;
 use crate::base::units::Epoch;
 use crate::state::archive::{
-    ArchiveFile, ArchiveTask, ArchivedEpoch, EvictionPolicy, GroupPart, MemoryUsage,
+    ArchiveFile, ArchivePolicy, ArchiveTask, ArchivedEpoch, EvictionPolicy, GroupPart, MemoryUsage,
+    PlanInputs,
 };
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The maximum number of epochs in a group: a day of quarter-hours.
@@ -79,24 +85,50 @@ struct Waiting {
     newest_block: u64,
 }
 
+/// Divides ascending epochs into windows of `span` epochs, each with its number.
+fn windows(waiting: &[Waiting], span: u64) -> impl DoubleEndedIterator<Item = (u64, &[Waiting])> {
+    let number = move |waiting: &Waiting| waiting.epoch.get() / span;
+    let windows = waiting.chunk_by(move |one, next| number(one) == number(next));
+    windows.map(move |window| (number(&window[0]), window))
+}
+
+/// A window's seals, and the statements of its evictable epochs.
+///
+/// Late values prompt no new plan, but a restart does. If they counted before they are sealed, a node that restarts in between could
+/// write other files than its peers.
+fn settled_size(window: &[Waiting]) -> MemoryUsage {
+    let evictable = window.iter().filter(|waiting| waiting.evictable);
+    MemoryUsage {
+        seals: window.iter().map(|waiting| waiting.size.seals).sum(),
+        statements: evictable.map(|waiting| waiting.size.statements).sum(),
+    }
+}
+
 impl Ledger {
     /// Plans the archiving tasks that are due, and returns whether there were any. Call it after every entry and after restoring; it
-    /// returns at once unless a block was made or certified, an epoch has begun, or a large one has grown.
+    /// returns at once unless a block was made or certified, an epoch has begun, a large one has grown, or the correction window has moved.
     pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
-        let Some(reference) = self.reference_epoch() else {
+        self.plan_archive_under(&(*policy).into())
+    }
+
+    /// [`Ledger::plan_archive`] with all settings.
+    #[doc(hidden)]
+    pub fn plan_archive_under(&mut self, policy: &ArchivePolicy) -> bool {
+        let Some(reference_epoch) = self.reference_epoch() else {
             return false;
         };
-        let at = Some((
-            reference,
-            self.head_index(),
-            self.chain.certified,
-            self.expected_seals(),
-        ));
-        if std::mem::replace(&mut self.archive.groups.planned_at, at) == at {
+        let inputs = PlanInputs {
+            reference_epoch,
+            newest_block: self.head_index(),
+            certified_block: self.chain.certified,
+            expected_seals: self.expected_seals(),
+            first_correctable_window: self.first_correctable_window(policy),
+        };
+        if self.archive.groups.planned_at.replace(inputs) == Some(inputs) {
             return false;
         }
 
-        let due = self.due_for_archive(policy);
+        let due = self.due_for_archive_under(policy);
         for epoch in due.iter().flatten() {
             self.epochs.mark_planned(*epoch);
         }
@@ -115,19 +147,30 @@ impl Ledger {
 
     /// The groups and single epochs that are due and not planned yet.
     pub fn due_for_archive(&self, policy: &EvictionPolicy) -> Vec<Vec<Epoch>> {
+        self.due_for_archive_under(&(*policy).into())
+    }
+
+    /// [`Ledger::due_for_archive`] with all settings.
+    #[doc(hidden)]
+    pub fn due_for_archive_under(&self, policy: &ArchivePolicy) -> Vec<Vec<Epoch>> {
         let Some(reference) = self.reference_epoch() else {
             return Vec::new();
         };
-        let span = window_epochs(policy);
-        let aged = |epoch: u64| epoch.saturating_add(policy.after_epochs) < reference;
+        let span = window_epochs(&policy.eviction);
+        let aged = |epoch: u64| epoch.saturating_add(policy.eviction.after_epochs) < reference;
+
         let waiting = self.waiting();
+        let correctable = self.windows_awaiting_corrections(&waiting, policy);
         let mut held = (waiting.iter()).fold(MemoryUsage::default(), |sum, one| sum.plus(one.size));
         held.seals += self.expected_seals();
+
         let mut due = Vec::new();
-        for window in waiting.chunk_by(|a, b| a.epoch.get() / span == b.epoch.get() / span) {
-            let first = window[0].epoch.get() / span * span;
-            let finished = aged(first + span - 1) && !self.is_being_sealed(window, first..first + span);
-            for run in runs(window, &mut held, policy) {
+        for (number, window) in windows(&waiting, span) {
+            let first = number * span;
+            let finished = aged(first + span - 1)
+                && !correctable.contains(&number)
+                && !self.is_being_sealed(window, first..first + span);
+            for run in runs(window, &mut held, &policy.eviction) {
                 let full_and_aged = run.full && run.epochs.last().is_some_and(|last| aged(last.get()));
                 if run.over_limit || full_and_aged || finished {
                     due.push(run.epochs);
@@ -135,6 +178,41 @@ impl Ledger {
             }
         }
         due
+    }
+
+    /// The numbers of the small windows that stay in memory because their values may be corrected. The newest have precedence.
+    fn windows_awaiting_corrections(&self, waiting: &[Waiting], policy: &ArchivePolicy) -> BTreeSet<u64> {
+        let mut kept = BTreeSet::new();
+        let Some(first_correctable) = self.first_correctable_window(policy) else {
+            return kept;
+        };
+
+        let mut seals = 0;
+        let newest_first = windows(waiting, window_epochs(&policy.eviction)).rev();
+        for (number, window) in newest_first.take_while(|(number, _)| *number >= first_correctable) {
+            let size = settled_size(window);
+            if !fits_compact_table(size) {
+                continue;
+            }
+
+            seals += size.seals;
+            if seals > policy.correctable_seals {
+                break;
+            }
+            kept.insert(number);
+        }
+        kept
+    }
+
+    /// The number of the oldest window with an epoch whose values may be corrected without consent; `None` if no window waits for that.
+    fn first_correctable_window(&self, policy: &ArchivePolicy) -> Option<u64> {
+        if policy.correctable_seals == 0 {
+            return None;
+        }
+
+        let correction_epochs = self.access.policy?.correction_epochs;
+        let first_epoch = self.epoch_now().get().saturating_sub(correction_epochs);
+        Some(first_epoch / window_epochs(&policy.eviction))
     }
 
     /// The seals that the largest of the newest unsealed epochs is going to get, rounded down. Making room for them beforehand lowers

@@ -208,13 +208,14 @@ fn last_index(client: &Client) -> u64 {
 }
 
 #[test]
-fn consecutive_new_epochs_of_one_day_share_an_action() {
+fn consecutive_epochs_of_one_day_share_an_action() {
     // Each action of this backend takes an entry, and a second one if it made a block.
     for (epochs, actions) in [
         (&[1, 2, 3][..], 1),
         (&[1, 2, 4, 5], 2),
         (&[94, 95, 96, 97], 2),
-        (&[8, 9, 10, 11, 12], 3),
+        // Epoch 10 is corrected, but its day isn't archived yet.
+        (&[8, 9, 10, 11, 12], 1),
     ] {
         let client = compact_client([10]);
         seal_epochs(&client, &[10], "earlier");
@@ -342,6 +343,41 @@ fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
         !up_to_date(),
         "with a cap, sealing another epoch may change this one"
     );
+}
+
+#[test]
+fn an_empty_epoch_needs_a_seal_exactly_if_a_firm_contract_delivers_in_it() {
+    let client = Client::newest();
+    let due = || -> Vec<u64> {
+        let listed = client.done(
+            "balancing.epochs",
+            json!({ "before": 10, "limit": 8, "empty": true }),
+        );
+        let listed = listed.as_array().expect("a list");
+        assert!(
+            listed
+                .iter()
+                .map(|listed| &listed["epoch"])
+                .eq(&Vec::from_iter((2..10).rev()))
+        );
+        let due = listed.iter().filter(|listed| listed["upToDate"] != true);
+        due.map(|listed| listed["epoch"].as_u64().expect("an epoch"))
+            .collect()
+    };
+    for (id, delivery, first, last) in [("m", "matched", 0, 9), ("f", "firm", 4, 5)] {
+        let terms = json!({ "contractId": id, "assetId": "a", "partnerId": "b", "direction": "to", "delivery": delivery,
+            "energy": 1, "valid_from": first, "valid_until": last });
+        client.done("contract.add", terms);
+    }
+    client.settle("a", 7, -5);
+    assert_eq!(due(), [7, 5, 4]);
+
+    for epoch in (2..10).rev() {
+        let is_due = due().contains(&epoch);
+        let sealed = client.done("balancing.sealEpoch", json!({ "epoch": epoch }));
+        assert_eq!(sealed["seals"] != json!([]), is_due, "epoch {epoch}");
+    }
+    assert_eq!(due(), [0u64; 0]);
 }
 
 #[test]

@@ -27,7 +27,7 @@ fn compact_node(after_epochs: u64) -> Node {
 
 impl Node {
     /// The format of each file of statements.
-    fn formats(&self) -> Vec<String> {
+    pub(super) fn formats(&self) -> Vec<String> {
         let format = |name: String| {
             let table = Table::open(self.content(&name)).expect("a table");
             table.metadata("format").expect("a format").to_owned()
@@ -45,7 +45,7 @@ impl Node {
     }
 
     /// Books these epochs, and seals them in one block.
-    async fn seal_together(&mut self, epochs: Range<u64>) {
+    pub(super) async fn seal_together(&mut self, epochs: Range<u64>) {
         let values = |at: u64| [settle("pv", at, 100 + at.cast_signed()), settle("load", at, -7)];
         self.act(epochs.clone().flat_map(values).collect()).await;
         self.act(epochs.map(seal).collect()).await;
@@ -323,7 +323,7 @@ async fn a_table_with_changed_metadata_is_refused_or_decoded_without_a_panic() {
 }
 
 #[tokio::test]
-async fn only_the_first_seals_of_small_epochs_in_one_window_share_a_block() {
+async fn only_small_epochs_that_will_join_one_group_share_a_block() {
     let mut node = Node::small();
     node.live(4..13).await;
     let policy = node.archive.limits.policy();
@@ -338,8 +338,14 @@ async fn only_the_first_seals_of_small_epochs_in_one_window_share_a_block() {
     node.switch_on();
     assert!(shares(&node, 13, 14));
     assert!(!shares(&node, 15, 16), "another window");
-    assert!(!shares(&node, 12, 13) && !shares(&node, 13, 12), "a correction");
+    assert!(
+        shares(&node, 12, 13) && shares(&node, 13, 12),
+        "a correction before the group is planned"
+    );
     assert!(!shares(&node, 4, 5), "archived epochs");
+
+    node.act(vec![settle_many(0..2_000, 900)]).await;
+    assert!(shares(&node, 13, 14), "idle assets don't count");
 
     let Action::Settle { settlements } = settle("pv", 14, 1) else {
         panic!("settlements");

@@ -14,7 +14,7 @@ use crate::archive::file_set::FileSet;
 
 /// A ledger with an archive.
 pub(super) struct Node {
-    solo: Solo,
+    pub(super) solo: Solo,
     pub(super) archive: Archive,
     pub(super) directory: tempfile::TempDir,
 }

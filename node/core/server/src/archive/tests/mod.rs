@@ -1,6 +1,7 @@
 //! Archive files round-trip, and damage is detected.
 
 mod compact;
+mod correctable;
 mod corrections;
 mod groups;
 
@@ -56,6 +57,8 @@ fn epoch(n: u64) -> Epoch {
 struct Solo {
     ledger: Ledger,
     index: u64,
+    /// The ledger's time is the start of this epoch.
+    now: u64,
 }
 
 impl Solo {
@@ -63,6 +66,7 @@ impl Solo {
         let mut solo = Solo {
             ledger: Ledger::new(),
             index: 0,
+            now: 1000,
         };
         let genesis = Genesis {
             salt: [1; 32],
@@ -79,7 +83,7 @@ impl Solo {
 
     fn apply(&mut self, body: Body) -> ledger::Applied {
         self.index += 1;
-        let at = Timestamp::new(900_000 * 1000).expect("a moment");
+        let at = Timestamp::new(900_000 * self.now).expect("a moment");
         self.ledger.apply(self.index, &Entry { at, body })
     }
 
@@ -89,7 +93,7 @@ impl Solo {
 
     fn act_as(&mut self, signer: &SigningKey, actions: Vec<Action>) {
         let cluster = self.ledger.cluster();
-        let not_after = Timestamp::new(900_000 * 1000 + 1).expect("a moment");
+        let not_after = Timestamp::new(900_000 * self.now + 1).expect("a moment");
         let envelopes = actions.into_iter().enumerate().map(|(n, action)| {
             let nonce = [self.index.to_be_bytes(), (n as u64).to_be_bytes()].concat();
             sign_envelope(

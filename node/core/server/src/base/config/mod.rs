@@ -7,6 +7,7 @@
 //! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except `epoch_ms` and
 //! `development`, which the genesis fixes.
 
+mod archive_table;
 mod file;
 mod timing;
 mod tls;
@@ -17,7 +18,7 @@ pub use self::tls::{HttpsFiles, PeerTlsMode, Tls, api_url, split_scheme};
 use std::fmt;
 use std::path::Path;
 
-use ledger::state::archive::{EvictionPolicy, MemoryUsage};
+use ledger::state::archive::{ArchivePolicy, EvictionPolicy, MemoryUsage};
 use serde::Deserialize;
 
 /// The text of the cluster file that ships with the product.
@@ -138,6 +139,37 @@ impl Actors {
     /// As [`Cluster::read`].
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         Self::parse(&path.display().to_string(), &read_text(path)?)
+    }
+}
+
+/// The keys of `[archive]` that came after the fields of [`Archiving`] were fixed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Retention {
+    /// Small days stay in memory while their values may be corrected, until they have more seals than this together.
+    pub correctable_seals: usize,
+}
+
+impl Retention {
+    /// What founding and joining write into a new cluster file: about 50 MB, or the correction window of a few meters.
+    pub const FOUNDED: Retention = Retention {
+        correctable_seals: 50_000,
+    };
+
+    /// Reads the keys from a cluster file.
+    ///
+    /// # Errors
+    /// As [`Cluster::read`].
+    pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        Self::parse(&path.display().to_string(), &read_text(path)?)
+    }
+
+    /// The ledger's policy for these keys and the table's others.
+    pub fn policy(self, archiving: &Archiving) -> ArchivePolicy {
+        ArchivePolicy {
+            eviction: archiving.policy(),
+            correctable_seals: self.correctable_seals,
+        }
     }
 }
 

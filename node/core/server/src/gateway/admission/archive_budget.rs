@@ -14,6 +14,10 @@ pub(crate) const ARCHIVE_SHARES: u32 = 64;
 /// The bytes of archive files per share. All shares together hold about 250 000 seals or eight million statements.
 const BYTES_PER_SHARE: u64 = 1 << 20;
 
+const BUSY: RequestError = RequestError::ArchiveBusy {
+    retry_after: Duration::from_secs(1),
+};
+
 /// The number of shares that an action needs.
 ///
 /// # Errors
@@ -55,26 +59,46 @@ impl Gateway {
         action: &Action,
         until: Deadlines,
     ) -> Result<Option<SemaphorePermit<'_>>, RequestError> {
-        let busy = RequestError::ArchiveBusy {
-            retry_after: Duration::from_secs(1),
-        };
-
         // The block releases the ledger's lock before the request waits.
         let share = {
             let ledger = self.read_ledger().await;
             let share = needed(&ledger, action)?;
             // Only new values are refused. Seals and corrections must pass, because they let loaded epochs return to the archive.
             if action.books_values() && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
-                return Err(busy);
+                return Err(BUSY);
             }
             share
         };
+        self.reserve_shares(share, until).await
+    }
+
+    /// Likewise for a wave of seals. It takes its shares in one step, because it could otherwise wait for those that it holds.
+    pub(in crate::gateway) async fn room_for_wave(
+        &self,
+        seals: &[Action],
+        until: Deadlines,
+    ) -> Result<Option<SemaphorePermit<'_>>, RequestError> {
+        let mut shares = 0;
+        {
+            let ledger = self.read_ledger().await;
+            for seal in seals {
+                shares += needed(&ledger, seal)?;
+            }
+        }
+        self.reserve_shares(shares.min(ARCHIVE_SHARES), until).await
+    }
+
+    async fn reserve_shares(
+        &self,
+        share: u32,
+        until: Deadlines,
+    ) -> Result<Option<SemaphorePermit<'_>>, RequestError> {
         if share == 0 {
             return Ok(None);
         }
 
         let room = tokio::time::timeout_at(until.first, self.inner.archived.acquire_many(share)).await;
-        room.ok().and_then(Result::ok).map(Some).ok_or(busy)
+        room.ok().and_then(Result::ok).map(Some).ok_or(BUSY)
     }
 
     /// The number of archive budget shares that in-flight requests hold.

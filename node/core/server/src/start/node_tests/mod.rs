@@ -9,6 +9,7 @@ mod members;
 mod merging;
 mod mock_leader;
 mod reads;
+mod seal_waves;
 mod three_nodes;
 mod time;
 

@@ -56,15 +56,29 @@ fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {
 async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let before = request.params.optional("before", parse::epoch)?;
     let limit = request.params.optional("limit", page(MOST))?.unwrap_or(100);
+    let lists_empty = request.params.optional("empty", parse::flag)?.unwrap_or(false);
+
     let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
-    let states = ledger.epoch_states(before, limit);
+    let end = before.map_or(ledger.epoch_now().get() + 1, Epoch::get);
+    let consecutive = end.saturating_sub(limit as u64)..end;
+    let states = if lists_empty {
+        let newest_first = consecutive.clone().rev().flat_map(Epoch::new);
+        newest_first.map(|epoch| ledger.epoch_state(epoch)).collect()
+    } else {
+        ledger.epoch_states(before, limit)
+    };
+
+    let is_idle = lists_empty.then(|| ledger.idle_epochs(consecutive));
     let is_up_to_date = ledger.up_to_date();
     let keeps_shares = ledger.unchanged_with_capped_pool();
     let reads_all = request.reader.reads_all(&ledger);
     let states = states.iter().map(|known| {
         let mut summary = summary(known, epoch_ms);
-        summary.up_to_date = (is_up_to_date(known.epoch) || keeps_shares(known.epoch)).then_some(true);
+        let needs_no_seal = is_up_to_date(known.epoch)
+            || keeps_shares(known.epoch)
+            || is_idle.as_ref().is_some_and(|is_idle| is_idle(known.epoch));
+        summary.up_to_date = needs_no_seal.then_some(true);
         summary.all_sealed = (!reads_all && !ledger.has_unsealed(known.epoch)).then_some(true);
         summary.counts = summary.counts.filter(|_| reads_all);
         summary

@@ -14,13 +14,12 @@ use protocol::response::books::seal::EpochResult;
 use self::plan::Part;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::epoch_results;
+use crate::archive::ARCHIVED_STATEMENT_BYTES;
 use crate::backend::RequestError;
 use crate::runtime::status;
 
 /// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait meanwhile.
 const MOST_STATEMENTS: u64 = 20_000;
-/// The approximate archived size of a statement and its share of the seals, in bytes.
-const ARCHIVED_BYTES: u64 = 64;
 
 pub(crate) const ROUTES: &[Route] = &[Route::new::<request::balancing::SealEpochs>(|request| {
     Box::pin(seal_epochs(request))
@@ -116,7 +115,7 @@ fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
         statements += contracts;
         statements += match ledger.epoch_state(**epoch).figures {
             Some(figures) => figures.statements as u64,
-            None => ledger.archived_bytes(**epoch).unwrap_or(0) / ARCHIVED_BYTES,
+            None => ledger.archived_bytes(**epoch).unwrap_or(0) / ARCHIVED_STATEMENT_BYTES,
         };
         statements <= MOST_STATEMENTS
     };
