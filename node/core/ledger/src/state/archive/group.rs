@@ -127,7 +127,16 @@ pub(crate) struct PlanInputs {
     pub(crate) newest_block: Option<u64>,
     pub(crate) certified_block: Option<u64>,
     pub(crate) expected_seals: usize,
-    pub(crate) first_correctable_window: Option<u64>,
+    /// `None` if no window waits for corrections.
+    pub(crate) correctable: Option<Correctable>,
+}
+
+/// The figures that decide which windows wait for corrections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Correctable {
+    pub(crate) first_window: u64,
+    /// The last entry that changed any terms, which decide how many assets a correction may concern.
+    pub(crate) terms_index: u64,
 }
 
 impl Groups {

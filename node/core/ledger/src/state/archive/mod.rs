@@ -29,7 +29,7 @@ pub(crate) use group::Groups;
 pub use group::{ArchiveTask, Extent, GroupPart, Slice};
 
 pub(crate) use self::asset_bitmap::AssetBitmap;
-pub(crate) use self::group::PlanInputs;
+pub(crate) use self::group::{Correctable, PlanInputs};
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;

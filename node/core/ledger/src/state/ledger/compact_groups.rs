@@ -24,11 +24,6 @@ fn estimated_bytes(size: MemoryUsage) -> usize {
     size.statements * STATEMENT_BYTES + size.seals * SEAL_BYTES
 }
 
-/// Whether a group of this size is small enough for a compact table.
-pub(super) fn fits_compact_table(size: MemoryUsage) -> bool {
-    estimated_bytes(size) <= MAX_COMPACT_BYTES
-}
-
 impl Ledger {
     /// Whether the log has switched on compact tables.
     #[doc(hidden)]
@@ -78,7 +73,7 @@ impl Ledger {
     }
 
     /// The number of seals that sealing an epoch may add; `None` if a window of `span` such epochs wouldn't fit a compact table.
-    fn forecast(&self, epoch: Epoch, span: u64) -> Option<usize> {
+    pub(super) fn forecast(&self, epoch: Epoch, span: u64) -> Option<usize> {
         let book = self.epochs.get(&epoch);
         let sealed = book.map_or(0, |book| book.sealed);
         let booked = book.map_or(0, |book| book.statements.len() + book.cleared_weight);

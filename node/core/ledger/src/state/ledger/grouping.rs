@@ -8,14 +8,13 @@
 //! or several if they exceed the size bound. A group is due when its last epoch is old enough, or when too much is in memory,
 //! counting the seals that a large unsealed epoch will get.
 //!
-//! Correcting an archived epoch costs two files of its own. So the policy may keep a window that is small enough for a compact table
-//! until it has left the sealing policy's correction window.
+//! Correcting an archived epoch costs two files of its own. So the policy may keep a small window until it has left the sealing policy's
+//! correction window, or until another correction could make it too large for a compact table.
 
-use super::compact_groups::fits_compact_table;
 use crate::base::units::Epoch;
 use crate::state::archive::{
-    ArchiveFile, ArchivePolicy, ArchiveTask, ArchivedEpoch, EvictionPolicy, GroupPart, MemoryUsage,
-    PlanInputs,
+    ArchiveFile, ArchivePolicy, ArchiveTask, ArchivedEpoch, Correctable, EvictionPolicy, GroupPart,
+    MemoryUsage, PlanInputs,
 };
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
@@ -92,21 +91,9 @@ fn windows(waiting: &[Waiting], span: u64) -> impl DoubleEndedIterator<Item = (u
     windows.map(move |window| (number(&window[0]), window))
 }
 
-/// A window's seals, and the statements of its evictable epochs.
-///
-/// Late values prompt no new plan, but a restart does. If they counted before they are sealed, a node that restarts in between could
-/// write other files than its peers.
-fn settled_size(window: &[Waiting]) -> MemoryUsage {
-    let evictable = window.iter().filter(|waiting| waiting.evictable);
-    MemoryUsage {
-        seals: window.iter().map(|waiting| waiting.size.seals).sum(),
-        statements: evictable.map(|waiting| waiting.size.statements).sum(),
-    }
-}
-
 impl Ledger {
     /// Plans the archiving tasks that are due, and returns whether there were any. Call it after every entry and after restoring; it
-    /// returns at once unless a block was made or certified, an epoch has begun, a large one has grown, or the correction window has moved.
+    /// returns at once unless a block was made or certified, an epoch has begun, a large one has grown, or other windows may await corrections.
     pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
         self.plan_archive_under(&(*policy).into())
     }
@@ -122,7 +109,12 @@ impl Ledger {
             newest_block: self.head_index(),
             certified_block: self.chain.certified,
             expected_seals: self.expected_seals(),
-            first_correctable_window: self.first_correctable_window(policy),
+            correctable: self
+                .first_correctable_window(policy)
+                .map(|first_window| Correctable {
+                    first_window,
+                    terms_index: self.seal_progress.terms_index,
+                }),
         };
         if self.archive.groups.planned_at.replace(inputs) == Some(inputs) {
             return false;
@@ -187,21 +179,31 @@ impl Ledger {
             return kept;
         };
 
+        let span = window_epochs(&policy.eviction);
+        let newest_first = windows(waiting, span).rev();
         let mut seals = 0;
-        let newest_first = windows(waiting, window_epochs(&policy.eviction)).rev();
         for (number, window) in newest_first.take_while(|(number, _)| *number >= first_correctable) {
-            let size = settled_size(window);
-            if !fits_compact_table(size) {
+            if !self.has_room_for_correction(window, span) {
                 continue;
             }
 
-            seals += size.seals;
+            seals += window.iter().map(|waiting| waiting.size.seals).sum::<usize>();
             if seals > policy.correctable_seals {
                 break;
             }
             kept.insert(number);
         }
         kept
+    }
+
+    /// Whether a window would still fit a compact table if all its assets were corrected. One that outgrew it while waiting would take
+    /// more space than if it had never waited.
+    fn has_room_for_correction(&self, window: &[Waiting], span: u64) -> bool {
+        // Late values prompt no new plan, but a restart does. If they counted before they are sealed, a node that restarts in between
+        // could write other files than its peers.
+        let evictable = window.iter().filter(|waiting| waiting.evictable);
+        let largest = evictable.max_by_key(|waiting| (waiting.size.seals, waiting.size.statements));
+        largest.is_none_or(|largest| self.forecast(largest.epoch, span).is_some())
     }
 
     /// The number of the oldest window with an epoch whose values may be corrected without consent; `None` if no window waits for that.

@@ -182,6 +182,23 @@ async fn a_large_day_does_not_wait_and_displaces_no_small_one() {
 }
 
 #[tokio::test]
+async fn a_day_is_archived_as_a_compact_table_before_corrections_outgrow_it() {
+    let mut node = Node::keeping(50_000);
+    let mut rounds = 0;
+    while node.archived_layout().await.is_empty() {
+        rounds += 1;
+        assert!(rounds < 20, "the day keeps growing");
+        node.act((192..288).map(|at| settle_many(0..8, at)).collect())
+            .await;
+        node.act((192..288).map(seal).collect()).await;
+        node.book(999, 1).await;
+    }
+    assert!(rounds > 1, "it waited for a correction");
+    assert_eq!(node.layout(), ["192-287"]);
+    assert_eq!(node.formats(), ["3"]);
+}
+
+#[tokio::test]
 async fn without_a_sealing_policy_no_day_waits() {
     let mut node = Node::new(Archiving::default());
     node.archive.retention = Retention::FOUNDED;
