@@ -390,7 +390,7 @@ fn epoch_results(action: &Action, answer: Value) -> Vec<(Value, Sealed)> {
 fn rules_out_range(response: &RawResponse) -> bool {
     let is_temporary = matches!(response.status, 408 | 429 | 500..);
     let code = &parsed(response)["error"]["code"];
-    response.now.is_some() && (!is_temporary || code == "member_version_unknown" || code == "awaiting_seals")
+    response.now.is_some() && (!is_temporary || code == "member_version_unknown" || code == "budget_busy")
 }
 
 /// A random nonce that is the same for all attempts of a call.
@@ -403,4 +403,29 @@ fn random_nonce(state: &mut CallState) -> Result<Nonce, Error> {
 
 fn parsed(response: &RawResponse) -> Value {
     serde_json::from_slice(&response.body).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::Refusal;
+
+    use super::*;
+
+    #[test]
+    fn only_a_lasting_refusal_of_a_range_leads_to_single_epochs() {
+        let (used, needed, budget) = (2, 2, 3);
+        for (status, code, falls_back) in [
+            (409, "member_too_old", true),
+            (503, "member_version_unknown", true),
+            (409, Refusal::OverBudget { used, needed, budget }.code(), true),
+            (429, Refusal::AwaitingSeals { used, needed, budget }.code(), true),
+            (429, "rate_limited", false),
+            (503, "no_leader", false),
+            (504, "unknown", false),
+        ] {
+            let body = json!({"error": {"code": code}}).to_string().into();
+            let response = Reply::local(status, body, Timestamp::ZERO).response;
+            assert_eq!(rules_out_range(&response), falls_back, "{code}");
+        }
+    }
 }

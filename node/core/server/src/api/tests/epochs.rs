@@ -378,6 +378,13 @@ fn an_empty_epoch_needs_a_seal_exactly_if_a_firm_contract_delivers_in_it() {
         assert_eq!(sealed["seals"] != json!([]), is_due, "epoch {epoch}");
     }
     assert_eq!(due(), [0u64; 0]);
+
+    // A correction of epoch 8 may return energy to the cap, which epoch 9 would then get.
+    let terms = json!({ "contractId": "capped", "assetId": "a", "partnerId": "b", "direction": "to", "delivery": "firm",
+        "energy": 1, "energy_total": 1, "valid_from": 8, "valid_until": 9 });
+    client.done("contract.add", terms);
+    client.done("balancing.sealEpoch", json!({ "epoch": 8 }));
+    assert!(due().contains(&9));
 }
 
 #[test]
