@@ -1,7 +1,6 @@
 //! One node and the pool of connections to it.
 
 use std::error::Error as _;
-use std::io;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -16,7 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::address::{api_url, split_scheme};
 use crate::attempt::Reply;
-use crate::connector::{CONNECT, Connector};
+use crate::connector::Connector;
 use crate::simulator::Simulator;
 use crate::{Error, environment};
 
@@ -61,7 +60,7 @@ pub(crate) struct Endpoint {
 
 impl Endpoint {
     pub(crate) fn new(address: String) -> Self {
-        let pool = Client::builder(TokioExecutor::new()).build(Connector::new());
+        let pool = Client::builder(TokioExecutor::new()).build(Connector);
         Self {
             address,
             pool,
@@ -176,14 +175,7 @@ impl Endpoint {
 
 /// The cause of a failed request, without the pool's own wrapping.
 fn describe(error: &legacy::Error) -> String {
-    let cause = error.source().unwrap_or(error);
-    match cause.source().and_then(|inner| inner.downcast_ref::<io::Error>()) {
-        Some(io) if error.is_connect() && io.kind() == io::ErrorKind::TimedOut => {
-            format!("no connection within {} s", CONNECT.as_secs())
-        }
-        Some(io) if error.is_connect() => io.to_string(),
-        _ => chain(cause),
-    }
+    chain(error.source().unwrap_or(error))
 }
 
 /// An error and its causes, in one line.

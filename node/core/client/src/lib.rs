@@ -91,7 +91,7 @@ use http_body_util::Full;
 
 pub use connector::trust_ca_file;
 #[doc(hidden)]
-pub use connector::{Socket, connect, trust};
+pub use connector::{Socket, connect, connect_tcp, set_listening_addresses, trust};
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;

@@ -1,7 +1,9 @@
 //! Opens connections to a node's API, with TLS for `https://` addresses.
 
+mod listening;
 mod trust_store;
 
+use std::error::Error as _;
 use std::io;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -18,12 +20,14 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+use tower::Service;
 
+pub use self::listening::set_listening_addresses;
 pub use self::trust_store::{trust, trust_ca_file};
 use crate::address::{DIAL_OUT_API_DOMAIN, on_loopback, split_scheme};
 
 /// The timeout for opening a connection, and separately for its TLS handshake.
-pub(crate) const CONNECT: Duration = Duration::from_secs(5);
+const CONNECT: Duration = Duration::from_secs(5);
 
 /// Connects to `host:port` or `https://host:port`.
 ///
@@ -32,14 +36,50 @@ pub(crate) const CONNECT: Duration = Duration::from_secs(5);
 pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
     let (https, authority) = split_scheme(address);
     let local = local_address(authority);
-    let stream = TcpStream::connect(local.as_deref().unwrap_or(authority)).await?;
-    stream.set_nodelay(true)?;
+    let target = local.as_deref().unwrap_or(authority);
+    if !https {
+        return Ok(Box::new(connect_tcp(target).await?));
+    }
+
+    // Wherever the connection leads, the certificate must be for the node's own name.
     let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
-    Ok(if https {
-        Box::new(secure(stream, host).await?)
-    } else {
-        Box::new(stream)
-    })
+    let attempt = |target: String| async move { secure(connect_tcp(&target).await?, host).await };
+    Ok(Box::new(listening::race(target, attempt).await?))
+}
+
+/// Opens a TCP connection to `host:port`. An address of the host that drops packets doesn't keep its others from being tried.
+///
+/// # Errors
+/// The network's error, or `InvalidInput` if the address is malformed.
+pub async fn connect_tcp(authority: &str) -> io::Result<TcpStream> {
+    let uri = format!("tcp://{authority}").parse::<Uri>().ok();
+    let Some(uri) = uri.filter(|uri| uri.port().is_some()) else {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidInput,
+            "invalid address: expected HOST:PORT",
+        ));
+    };
+
+    let mut tcp = HttpConnector::new();
+    tcp.set_nodelay(true);
+    tcp.set_connect_timeout(Some(CONNECT));
+    tcp.enforce_http(false);
+    let error = match tcp.call(uri).await {
+        Ok(stream) => return Ok(stream.into_inner()),
+        Err(error) => error,
+    };
+
+    // Callers decide by the kind of the error, which the connector has wrapped.
+    Err(
+        match error.source().and_then(|cause| cause.downcast_ref::<io::Error>()) {
+            Some(cause) if cause.kind() == io::ErrorKind::TimedOut => io::Error::new(
+                cause.kind(),
+                format!("no connection within {} s", CONNECT.as_secs()),
+            ),
+            Some(cause) => io::Error::new(cause.kind(), cause.to_string()),
+            None => io::Error::other(error),
+        },
+    )
 }
 
 /// Where a node that only dials out listens, if `host:port` is its API. Not every resolver knows the names under `localhost`.
@@ -117,40 +157,24 @@ impl Connection for Box<dyn Socket> {
 
 /// Opens the connections of a pool.
 #[derive(Clone, Debug)]
-pub(crate) struct Connector(HttpConnector);
+pub(crate) struct Connector;
 
-impl Connector {
-    pub(crate) fn new() -> Self {
-        let mut tcp = HttpConnector::new();
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(CONNECT));
-        tcp.enforce_http(false);
-        Connector(tcp)
-    }
-}
-
-impl tower::Service<Uri> for Connector {
+impl Service<Uri> for Connector {
     type Response = TokioIo<Box<dyn Socket>>;
-    type Error = Box<dyn std::error::Error + Send + Sync>;
-    type Future = BoxFuture<'static, Result<Self::Response, Self::Error>>;
+    type Error = io::Error;
+    type Future = BoxFuture<'static, io::Result<Self::Response>>;
 
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        self.0.poll_ready(cx).map_err(Into::into)
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let local = uri
-            .authority()
-            .and_then(|authority| local_address(authority.as_str()))
-            .and_then(|address| format!("http://{address}").parse().ok());
-        let connecting = self.0.call(local.unwrap_or_else(|| uri.clone()));
-        Box::pin(async move {
-            let stream = connecting.await?.into_inner();
-            let stream: Box<dyn Socket> = match uri.scheme_str() {
-                Some("https") => Box::new(secure(stream, uri.host().unwrap_or_default()).await?),
-                _ => Box::new(stream),
-            };
-            Ok(TokioIo::new(stream))
-        })
+        let authority = uri.authority().map_or("", |authority| authority.as_str());
+        let host_and_port = authority.rsplit('@').next().unwrap_or_default();
+        let address = match uri.scheme_str() {
+            Some("https") => format!("https://{host_and_port}"),
+            _ => host_and_port.to_owned(),
+        };
+        Box::pin(async move { connect(&address).await.map(TokioIo::new) })
     }
 }

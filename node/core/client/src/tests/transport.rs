@@ -247,3 +247,16 @@ async fn a_proxy_with_only_tls_1_2_is_reached() {
     let proxy = async { acceptor.accept(listener.accept().await?.0).await };
     tokio::try_join!(crate::connect(&address), proxy).expect("a handshake");
 }
+
+#[tokio::test]
+async fn a_plain_connection_keeps_the_kind_of_its_error() {
+    let (closed, _socket) = closed_port();
+    for (address, expected) in [
+        (closed.as_str(), std::io::ErrorKind::ConnectionRefused),
+        ("127.0.0.1", std::io::ErrorKind::InvalidInput),
+        ("a b:1", std::io::ErrorKind::InvalidInput),
+    ] {
+        let error = crate::connect_tcp(address).await.expect_err("nothing listens");
+        assert_eq!(error.kind(), expected, "{address}");
+    }
+}
