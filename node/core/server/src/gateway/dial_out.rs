@@ -36,6 +36,11 @@ pub(super) fn unlinkable(status: &raft::Status, registry: &Registry) -> BTreeSet
 }
 
 impl Gateway {
+    /// Whether this node and another member both only dial out.
+    pub(crate) fn has_unlinkable_member(&self, status: &raft::Status) -> bool {
+        !unlinkable(status, &self.prober().registry()).is_empty()
+    }
+
     /// See [`Backend::dial_outs`](crate::backend::Backend::dial_outs).
     pub(super) async fn ask_dial_outs(&self) -> BTreeMap<NodeId, Option<Bytes>> {
         let status = self.replica().status();

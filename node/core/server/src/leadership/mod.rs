@@ -204,6 +204,7 @@ impl Leadership {
             is_majority_undiallable: is_majority(status, &failing.undiallable),
             first_uncommitted: first_uncommitted(status),
             unlinked,
+            has_unlinkable_member: self.sources.gateway.has_unlinkable_member(status),
             has_signers: self.signing.has_signers,
             first_uncertified: self.signing.first_uncertified,
             outcome,

@@ -40,6 +40,9 @@ const AFTER_SEARCH: (Duration, Duration) = (Duration::from_secs(6), Duration::fr
 const WITHOUT_CERTIFICATES: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(24));
 /// The same if it gets them. A handover then interrupts a working cluster.
 const WITH_CERTIFICATES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(86_400));
+/// The pause after a search or a handover, if this node and a member both only dial out. That member gets no log while this node
+/// leads, and no wait will bring their link about, so the pause hardly grows.
+const WHILE_UNLINKABLE: (Duration, Duration) = (AFTER_SEARCH.0, FIRST_SEARCH);
 /// How long all links must work before those handovers are forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
 
@@ -112,6 +115,8 @@ pub(super) struct Observation {
     pub(super) first_uncommitted: Option<u64>,
     /// The members that this node can't call, or that don't call it.
     pub(super) unlinked: BTreeSet<NodeId>,
+    /// Whether one of them can never have a link with this node, because both only dial out.
+    pub(super) has_unlinkable_member: bool,
     /// Whether the other members are a signing quorum.
     pub(super) has_signers: bool,
     /// The index of the first block that isn't certified yet.
@@ -186,7 +191,7 @@ pub(super) fn decide(
         let certifies = seen.has_signers && !state.uncertified.has_lasted(limits.stall, now);
         let is_sound =
             !(seen.has_failed_appends || seen.is_disk_hung || seen.is_uncalled || state.lag.is_overtaken());
-        let is_due = in_office && is_sound && running.is_none() && state.links.is_due(certifies, now);
+        let is_due = in_office && is_sound && running.is_none() && state.links.is_due(seen, certifies, now);
         is_due.then_some(Reason::Links)
     } else {
         // A search for better links takes seconds, so a fault interrupts it. The fault that has waited longest is next.
@@ -341,15 +346,21 @@ impl Links {
         }
     }
 
-    fn is_due(&self, certifies: bool, now: Duration) -> bool {
+    fn is_due(&self, seen: &Observation, certifies: bool, now: Duration) -> bool {
+        if now < self.unlinked_since + FIRST_SEARCH {
+            return false;
+        }
+        // Each handover also counts as a search.
+        if seen.has_unlinkable_member {
+            return self.searches.is_over(WHILE_UNLINKABLE, now);
+        }
+
         let pauses = if certifies {
             WITH_CERTIFICATES
         } else {
             WITHOUT_CERTIFICATES
         };
-        now >= self.unlinked_since + FIRST_SEARCH
-            && self.searches.is_over(AFTER_SEARCH, now)
-            && self.handovers.is_over(pauses, now)
+        self.searches.is_over(AFTER_SEARCH, now) && self.handovers.is_over(pauses, now)
     }
 
     fn searched(&mut self, has_resigned: bool, now: Duration) {

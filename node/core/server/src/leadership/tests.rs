@@ -169,6 +169,23 @@ fn a_working_leader_hands_over_ever_more_rarely_whatever_links_flap() {
 }
 
 #[test]
+fn a_leader_that_can_never_link_with_a_member_tries_again_within_ten_seconds_every_time() {
+    let home = |_| Observation {
+        has_unlinkable_member: true,
+        ..leader(&[Links])
+    };
+    for sequel in [Sequel::NoSuccessor, Sequel::Reelected, Sequel::Returns] {
+        let made = seconds(&attempts(3_600, sequel, home));
+        assert_eq!(made[0], 10);
+        assert!(made.last() >= Some(&3_590), "{sequel:?}: {made:?}");
+        let is_paced = made
+            .windows(2)
+            .all(|pair| (6..=10).contains(&(pair[1] - pair[0])));
+        assert!(is_paced, "{sequel:?}: {made:?}");
+    }
+}
+
+#[test]
 fn a_leader_without_certificates_keeps_trying() {
     let too_few_links = |_| Observation {
         has_signers: false,
