@@ -23,6 +23,8 @@ use serde::{Deserialize, Serialize};
 
 /// The time from one epoch's meter values to the next.
 pub(crate) const EPOCH_INTERVAL_MS: u64 = 1_000;
+/// How the names of the clients that send a trade's changes begin, and so the keys of their requests.
+pub(crate) const CHANGE_CLIENT: &str = "change";
 /// One GWh. Together with the limits of prices and of the lists' lengths, it keeps every sum within the ledger's range.
 const MAX_WH: i64 = 1_000_000_000;
 /// The meter to which the final checks write, so that they leave the trade as it is.

@@ -22,7 +22,7 @@ use crate::faults::timeline::{self, EventKind};
 use crate::support::trace;
 use crate::trade::bills::{Bill, Bills};
 use crate::trade::requests::Request;
-use crate::trade::{Change, EPOCH_INTERVAL_MS, Trade};
+use crate::trade::{CHANGE_CLIENT, Change, EPOCH_INTERVAL_MS, Trade};
 
 /// How long the creation of the PPAs waits for a node to be ready.
 const START_MS: u64 = 500;
@@ -73,7 +73,8 @@ impl OwnTrade {
         let sites = (1..=founder.load.nodes)
             .map(|node| client(&format!("site{node}")).report_and_seal(&self.trade, node));
         let queues = self.trade.change_queues().into_iter().zip(1..);
-        let changes = queues.map(|(queue, number)| client(&format!("change{number}")).send_changes(queue));
+        let changes =
+            queues.map(|(queue, number)| client(&format!("{CHANGE_CLIENT}{number}")).send_changes(queue));
         let ticks = async {
             if self.trade.has_test_writes() {
                 test_writes.run().await;

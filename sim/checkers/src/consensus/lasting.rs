@@ -26,6 +26,8 @@ const DEGRADED_SILENCE_MS: u64 = 20_000;
 const WIDE_AREA_FACTOR: u64 = 3;
 /// How often a node may take over. The second time may follow a handover that failed, because a voter didn't know yet that its disk hangs.
 const MAX_TAKEOVERS: usize = 2;
+/// How often a node that acknowledges other writes may refuse a trade's change. An election may coincide with an attempt or two.
+const MAX_REFUSALS: usize = 2;
 
 /// What the cluster has reached at one moment.
 #[derive(Clone, Copy, Debug, Default)]
@@ -103,6 +105,12 @@ struct Current {
     has_stalled: bool,
     /// The nodes that have given up on such a write, and when the latest was sent.
     failing: BTreeMap<u64, u64>,
+    /// When each node last acknowledged a write.
+    served_ms: BTreeMap<u64, u64>,
+    /// For each of a trade's changes, when it was refused by a node that had acknowledged another write since the refusal before.
+    refusals_ms: BTreeMap<String, Vec<u64>>,
+    /// Describes a change that has been refused for too long.
+    refused_change: Option<String>,
     /// The blocks of this period that aren't certified yet, and when each appeared.
     uncertified: BTreeMap<u64, u64>,
     has_certified: bool,
@@ -162,6 +170,7 @@ impl Lasting {
 
         if write.ending == Ending::Acknowledged {
             now.acknowledged_ms = Some(write.ended_ms);
+            now.served_ms.insert(write.node, write.ended_ms);
             now.has_stalled = false;
             now.failing.clear();
             self.writes_checked += u64::from(is_due && now.situation.promises_writes());
@@ -170,6 +179,29 @@ impl Lasting {
             if write.ending == Ending::GivenUp {
                 now.failing.insert(write.node, write.sent_ms);
             }
+        }
+    }
+
+    /// Records that a node has refused a trade's change for now. Other writes must not hide that this one never gets through.
+    #[doc(hidden)]
+    pub fn note_refused_change(&mut self, key: &str, action: &str, write: Write) {
+        let (change_ms, silence_ms) = self.write_limits_ms();
+        let now = &mut self.current;
+        let refusals_ms = now.refusals_ms.entry(key.to_owned()).or_default();
+        // A node that acknowledges nothing may lack its link to the leader, which `stalled_writes` judges.
+        if now.served_ms.get(&write.node) <= refusals_ms.last() {
+            return;
+        }
+        refusals_ms.push(write.ended_ms);
+
+        let due_ms = (now.since_ms + change_ms).max(refusals_ms[0] + silence_ms);
+        let is_promised = now.situation.is_predictable() && now.situation.promises_writes();
+        if is_promised && refusals_ms.len() > MAX_REFUSALS && write.sent_ms >= due_ms {
+            now.refused_change = Some(format!(
+                "a healthy majority has been linked since {} ms, but n{} has kept refusing the trade's {action} since {} ms, while it \
+                 acknowledged other writes",
+                now.since_ms, write.node, refusals_ms[0]
+            ));
         }
     }
 
@@ -185,6 +217,7 @@ impl Lasting {
 
         let checks = [
             (WRITES, self.stalled_writes()),
+            (WRITES, self.current.refused_change.clone()),
             (CERTIFICATES, self.overdue_certificate()),
             ("liveness", self.cycle()),
         ];
@@ -487,6 +520,29 @@ mod tests {
         }
         let writes = lasting.periods()[0].writes;
         assert!(writes.promised && !writes.went_on);
+    }
+
+    #[test]
+    fn a_change_must_not_keep_being_refused_by_a_node_that_acknowledges_other_writes() {
+        let one_down = [(3, Condition::Unreachable)];
+        let two_down = [(2, Condition::Unreachable), (3, Condition::Unreachable)];
+        for (down, serving, first_ms, expected_ms) in [
+            (&one_down[..], 1, 2_000, Some(16_000)),
+            (&one_down, 1, 30_000, Some(42_000)),
+            (&one_down, 2, 2_000, None),
+            (&two_down, 1, 2_000, None),
+        ] {
+            let mut lasting = begun(Situation::with(3, &[], down));
+            let mut broken_ms = None;
+            for sent_ms in (first_ms..90_000).step_by(2_000) {
+                lasting.note(write(serving, sent_ms, Acknowledged));
+                lasting.note_refused_change("change1-1", "contract.replace", write(1, sent_ms, GivenUp));
+                if broken(&mut lasting, sample(sent_ms + 1_000, 10, 5)) == [WRITES] {
+                    broken_ms = Some(sent_ms);
+                }
+            }
+            assert_eq!(broken_ms, expected_ms, "{down:?}, {serving}, {first_ms}");
+        }
     }
 
     #[test]

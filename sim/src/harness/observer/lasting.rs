@@ -11,9 +11,10 @@ use super::connectivity::{gets_through, linked};
 use crate::case::timing::limits_percent;
 use crate::env::host::Host;
 use crate::env::world::World;
-use crate::faults::timeline::{self, AttemptResult, Event, EventKind};
+use crate::faults::timeline::{self, Attempt, AttemptResult, Event, EventKind};
 use crate::harness::cluster::ClusterView;
 use crate::support::rng::PerMillion;
+use crate::trade::CHANGE_CLIENT;
 
 /// The interval between samples while no fault is injected.
 const INTERVAL_MS: u64 = 100;
@@ -96,6 +97,9 @@ impl Observer {
         timeline::read_new(&mut lasting.cursor, |event| {
             if let Some(write) = write_of(event) {
                 checker.note(write);
+                if let Some(change) = refused_change(event) {
+                    checker.note_refused_change(&change.key, &change.action, write);
+                }
             }
         });
         for (checker, what) in checker.look(sample) {
@@ -265,6 +269,15 @@ fn has_sound_disk(host: &Host) -> bool {
     let has_long_syncs = faults.slow_sync != PerMillion::NEVER && *faults.slow_sync_ms.end() > MAX_SYNC_MS;
     let is_slow = has_long_syncs || faults.hangs_ms > 0 || *faults.read_ms.end() > MAX_READ_MS;
     !is_slow && faults.capacity.is_none() && !faults.lies
+}
+
+/// The attempt, if a node has told the client of a trade's change to try again later.
+fn refused_change(event: &Event) -> Option<&Attempt> {
+    let EventKind::Attempt(attempt) = &event.what else {
+        return None;
+    };
+    let is_refused = attempt.heard == AttemptResult::Unsure(503);
+    (is_refused && attempt.key.starts_with(CHANGE_CLIENT)).then_some(attempt)
 }
 
 /// A client's request as the checker needs it, unless its result says nothing about progress.
