@@ -18,7 +18,7 @@ use openraft::{EntryPayload as Kind, OptionalSend};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::attachments::{AttachmentGuard, MISSING};
+use crate::attachments::{Attachment, AttachmentGuard, MISSING};
 use crate::checkpoint::Position;
 use crate::codec;
 use crate::config::SnapshotPolicy;
@@ -155,6 +155,17 @@ impl Applier {
         }
         applier.sweep().await.map_err(disk_fault)?;
         Ok(applier)
+    }
+
+    /// The file of the newest snapshot that has this SHA-256.
+    pub(crate) fn attachment(&self, digest: [u8; 32]) -> Option<Attachment> {
+        let newest = self.newest.lock();
+        let (_, snapshot) = newest.as_ref()?;
+        snapshot
+            .attachments
+            .iter()
+            .find(|file| file.digest == digest)
+            .cloned()
     }
 
     /// The last applied index.

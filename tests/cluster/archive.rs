@@ -114,6 +114,57 @@ fn names(directory: &Path) -> Vec<String> {
     names
 }
 
+#[test]
+fn a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_until_they_are_back() {
+    let cluster = Plan::nodes(3).options("[archive]\nafter_epochs = 2\n").start();
+    let body = json!({"assetId": "pv", "balancerule": {"to": "seller"}});
+    write(&cluster, "asset.upsert", &body, "rule");
+    settle_and_seal(&cluster, 2..=6);
+    archived(&cluster, &[1, 2, 3], 2);
+    cluster.drop_log(&[1]);
+    let data = cluster.data();
+    let backup = |name: &str| {
+        let to = cluster.path(name).display().to_string();
+        cluster.cli(&["backup", &to, "--id", "1", "--data", &data])
+    };
+    assert_eq!(backup("first").0, 0);
+    let saved = names(&cluster.path("first/archive"));
+    let on_node = |id: u64, name: &str| cluster.path(&format!("data/node-{id}/disk/archive/{name}"));
+    let read = |path: PathBuf| std::fs::read(path).expect("the file");
+
+    // The node's own key is enough.
+    std::fs::rename(cluster.path("data/admin.key"), cluster.path("admin.key")).expect("moved");
+    let intact = read(on_node(1, &saved[0]));
+    let mut damaged = intact.clone();
+    damaged[intact.len() / 2] ^= 1;
+    std::fs::write(on_node(1, &saved[0]), &damaged).expect("written");
+    std::fs::remove_file(on_node(1, &saved[1])).expect("removed");
+    let (code, _, error) = backup("second");
+    assert!(
+        code == 0 && error.matches("has repaired it").count() == 2,
+        "{error}"
+    );
+    assert_eq!(read(cluster.path("second/archive").join(&saved[0])), intact);
+
+    for id in cluster.ids() {
+        std::fs::write(on_node(id, &saved[0]), &damaged).expect("written");
+    }
+    let (code, _, error) = backup("third");
+    assert!(
+        code == 2 && error.contains(&saved[0]) && error.contains("earlier backup"),
+        "{error}"
+    );
+    assert!(!cluster.path("third").exists());
+    let shown = cluster.status_shows(1, &["Node 1 has 1 damaged or missing archive file"]);
+    assert!(
+        !shown.contains(&saved[0]) && !shown.contains("isn't ready"),
+        "{shown}"
+    );
+
+    std::fs::write(on_node(1, &saved[0]), &intact).expect("written");
+    cluster.status_shows(0, &[]);
+}
+
 /// The files hold each row once, so the same files mean that no row is there twice.
 #[test]
 #[ignore = "long: run by `.ci/run`"]

@@ -10,6 +10,7 @@ top=$PWD/hosts
 declare -A nodes
 on() { mkdir -p "$top/$1" && cd "$top/$1"; }
 lose() { kill -9 "${nodes[$1]}"; wait "${nodes[$1]}" || true; unset "nodes[$1]"; }
+digest() { gridseal pending | grep -oP 'gridseal approve \K[0-9a-f]{64}'; }
 fingerprint() { gridseal keys show --data ../factory/data | sed -n 's/.*with the fingerprint //p'; }
 healthy() {
     for host in "${!nodes[@]}"; do
@@ -22,6 +23,10 @@ healthy() {
     done
 }
 "#;
+
+/// Someone who types is slow enough for the node to have started.
+const END_THE_WAIT: &str =
+    "until grep -qs 'from a copy' node.log; do sleep 0.1; done; rm -r data/node-2/disk/copy";
 
 /// The page with each line of its examples run on the hosts that the preceding `# on HOST, HOST` names. After an example that has
 /// started a node or added a card as node 1, all hosts must be healthy.
@@ -40,7 +45,8 @@ pub(super) fn on_one_machine(page: &Page) -> Page {
 /// Like [`on_one_machine`], with `setup` run first. `address` gives what stands for a host's DNS name, from its name and its number.
 pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) -> String) -> Page {
     // The files that the hosts send each other are in the folder above theirs.
-    let sent = Regex::new(r" (\w+\.card|(?:recovery|generation|bill\.proof)\.json)").expect("an expression");
+    let sent = Regex::new(r" (\w+\.(?:card|pub|html)|(?:recovery|generation|bill\.proof)\.json)")
+        .expect("an expression");
     let (mut text, mut all) = (format!("```sh drill\n{HELPERS}{setup}```\n"), Vec::new());
     for block in page.blocks().iter().filter(|block| block.note == "drill") {
         let (mut script, mut hosts) = (String::new(), Vec::new());
@@ -50,19 +56,27 @@ pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) 
         if block.body.contains("tar -xpf KEYS") {
             script += "lose factory; lose grid; lose coop; cd $top; rm -r factory grid\n";
         }
-        for line in block.body.lines() {
+        if block.body.contains("disk/copy") {
+            script += "lose coop; cp -a $top/coop $top/coop2\n";
+        }
+        if block.body.contains("old-disk") {
+            script += "lose coop2; lose barn; lose villa\n";
+        }
+        for line in commands(block.body) {
             if let Some(named) = line.strip_prefix("# on ") {
-                hosts = named.split(", ").collect();
-                all.extend(hosts.iter().map(|host| (*host).to_owned()));
+                hosts = named.split(", ").map(str::to_owned).collect();
+                all.extend(hosts.iter().cloned());
                 continue;
             }
             for host in &hosts {
                 let number = 1 + all.iter().position(|known| known == host).expect("listed");
                 let party = host.trim_end_matches('2');
                 let command = sent
-                    .replace_all(line, " ../$1")
+                    .replace_all(&line, " ../$1")
                     .replace(&format!("{host}.example"), &address(host, number))
                     .replace("FINGERPRINT", "$(fingerprint)")
+                    .replace("DIGEST", "$(digest)")
+                    .replace("rm -r data/node-2/disk/copy", END_THE_WAIT)
                     .replace("SAFE_COPY", "../grid/data")
                     .replace("FROM_MEMBER", "../factory")
                     .replace("BACKUP", &format!("../{party}-backup"))
@@ -82,4 +96,16 @@ pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) 
         name: page.name.clone(),
         text,
     }
+}
+
+/// The lines of an example. A here-document stays with its command.
+fn commands(example: &str) -> Vec<String> {
+    let mut commands: Vec<String> = Vec::new();
+    for line in example.lines() {
+        match commands.last_mut() {
+            Some(open) if open.contains("<<END") && !open.ends_with("\nEND") => *open += &format!("\n{line}"),
+            _ => commands.push(line.to_owned()),
+        }
+    }
+    commands
 }

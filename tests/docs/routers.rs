@@ -6,14 +6,15 @@ use super::shell::Shell;
 use crate::common::Plan;
 
 pub(super) const HEADING: &str = "## One server and two homes";
+const WALK: &str = "### From meter files to invoices";
 
 /// Builds the network, and makes `gridseal` run on the host that `on` has entered. Each namespace ends with the job that holds it, and
 /// none is connected to this machine's network.
 const NETWORK: &str = r#"
 declare -A holders
 inside() { nsenter --target "${holders[$1]}" --net --mount --wd="$PWD" "${@:2}"; }
-printf '127.0.0.1 localhost\n198.51.100.1 coop.example\n' > etc-hosts
-for name in internet coop barn barn-router villa villa-router; do
+printf '127.0.0.1 localhost\n198.51.100.1 coop.example\n198.51.100.4 coop2.example\n' > etc-hosts
+for name in internet coop coop2 barn barn-router villa villa-router; do
     unshare --net --mount sleep 600 & holders[$name]=$!
     until [[ $(< /proc/$!/comm) == sleep ]]; do sleep 0.01; done
     inside $name mount --bind etc-hosts /etc/hosts
@@ -30,6 +31,7 @@ cable() {
 inside internet ip link add name switch up type bridge
 uplink() { cable $1 wan $2 internet $1; inside internet ip link set dev $1 master switch; }
 uplink coop 198.51.100.1
+uplink coop2 198.51.100.4
 uplink barn-router 198.51.100.2
 uplink villa-router 198.51.100.3
 
@@ -56,6 +58,20 @@ gridseal() {
 }
 "#;
 
+/// The guide's invoices have the amounts that it names.
+const INVOICES: &str = r"
+on coop; gridseal verify bought.proof.json ../shop.html --genesis data/genesis.json | grep 'Invoice 1 for 0.72 EUR'
+on villa; gridseal verify bought.proof.json ../house.html --genesis data/genesis.json | grep 'Invoice 2 for 0.60 EUR'
+";
+
+/// The recovered cluster still has the villa's bill.
+const RECOVERED: &str = r"
+on barn; gridseal member add ../coop.card --id 2
+on villa; gridseal member add ../coop.card --id 2
+gridseal bill villa/house --from ${day}T12:00 --to ${day}T12:30 --wait --out again
+gridseal verify again.proof.json ../house.html --genesis data/genesis.json | grep 'Invoice 2 for 0.60 EUR'
+";
+
 /// `barn` sells to `coop` and `villa`, and each party books its own meter.
 const TRADE: &str = r#"
 for host in coop barn villa; do
@@ -67,9 +83,7 @@ done
 for admin in barn villa; do
     on $admin
     for party in coop barn villa; do
-        for role in operator metering; do
-            gridseal call access.grant key="$(< ../$party.pub)" role=$role scope=$party/ --key data/admin.key
-        done
+        gridseal role grant operator,metering --to ../$party.pub --on $party/
     done
 done
 
@@ -82,7 +96,7 @@ export GRIDSEAL_KEY=work.key
 day=$(date -u -d yesterday +%F)
 noon=$(date -u -d "$day 12:00" +%s)
 for host in coop barn villa; do
-    on $host; gridseal call asset.upsert assetId=$host/meter
+    on $host; gridseal asset add $host/meter
 done
 # Changes of the past need everybody's consent.
 approve_all() {
@@ -164,10 +178,24 @@ healthy
 #[ignore = "needs root: run by `.ci/release sim`"]
 fn root_two_homes_behind_nat_trade_after_a_new_address_and_a_kill() {
     let (_, section) = Page::read("docs/guides/hosts.md").split_at(HEADING);
-    let mut guide = hosts::translate(&section, NETWORK, |host, _| format!("{host}.example"));
+    let (founding, _) = section.split_at(WALK);
+    let mut guide = hosts::translate(&founding, NETWORK, |host, _| format!("{host}.example"));
     for step in [TRADE, NEW_ADDRESS, KILLED_NODE] {
         guide.text += &format!("```sh drill\n{step}```\n");
     }
 
     Shell::new(&Plan::nodes(1).prepare()).run_drill(&guide);
+}
+
+#[test]
+#[ignore = "needs root: run by `.ci/release sim`"]
+fn root_the_guides_homes_verify_two_invoices_move_their_server_and_recover() {
+    let (_, section) = Page::read("docs/guides/hosts.md").split_at(HEADING);
+    assert!(!section.text.contains("gridseal call"));
+
+    let guide = hosts::translate(&section, NETWORK, |host, _| format!("{host}.example"));
+    let (mut walk, mut moves) = guide.split_at("```sh drill\nlose coop;");
+    walk.text += &format!("```sh drill\n{INVOICES}```\n");
+    moves.text += &format!("```sh drill\n{RECOVERED}```\n");
+    Shell::new(&Plan::nodes(1).prepare()).run_drill(&walk.followed_by(&moves));
 }

@@ -58,6 +58,12 @@ fn found(dir: &Path, coop: &[&str], warning: &str) -> [Party; 3] {
     for party in &parties {
         let (code, _, error) = party.run(&[&["keys", "genesis"], &CARDS[..]].concat());
         assert!(code == 0 && error.contains(warning), "{error}");
+        let hosts_line = format!("127.0.0.1 {}.dial-out.localhost", name_of(party));
+        assert_eq!(
+            error.contains(&hosts_line),
+            party.id != 2 || coop == HOME,
+            "{error}"
+        );
     }
     parties
 }
@@ -207,4 +213,31 @@ fn gate_a_node_with_an_ordinary_card_that_nobody_can_dial_is_shown_as_healthy() 
         out.contains("the status of node 3 came through another node"),
         "{out}"
     );
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_copied_server_is_the_problem_that_status_reports() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties = found(dir.path(), SERVER, "node 2 is the only one");
+    let [barn, coop, villa] = &parties;
+    let _homes = [barn, villa].map(|party| Running::start(party, &[]));
+    let server = Running::start(coop, &[]);
+    healthy(barn, "nodes 1 and 3 only dial out");
+
+    drop(server);
+    let old = dir.path().join("old");
+    fs::rename(coop.dir.join("data"), &old).expect("moved");
+    crate::common::copy(&old, &coop.dir.join("data"));
+    let _server = Running::start(coop, &[]);
+    for party in &parties {
+        eventually("the wait is the reported problem", SOON, || {
+            let (code, out, error) = party.run(&["status"]);
+            let is_named = code == 3 && error.contains("node 2 was started from a copy");
+            (is_named && !out.contains("nodes that are down")).then_some(())
+        });
+    }
+
+    fs::remove_dir_all(coop.dir.join("data/node-2/disk/copy")).expect("the mark");
+    healthy(villa, "nodes 1 and 3 only dial out");
 }

@@ -12,9 +12,11 @@ mod hosts;
 mod late_signatures;
 mod market;
 mod own_files;
+mod own_node;
 mod ppa_invoices;
 mod reads;
 mod renewal;
+mod roles;
 mod sites;
 
 use ed25519_dalek::SigningKey;

@@ -52,3 +52,22 @@ fn cli(cluster: &Cluster, command: &str) -> (i32, String) {
     let (code, out, error) = cluster.cli(&Vec::from_iter(command.split(' ')));
     (code, out + &error)
 }
+
+#[test]
+fn a_founder_that_has_never_run_holds_no_price_change_back() {
+    let mut cluster = Plan::nodes(3).prepare();
+    start(&mut cluster, &[1, 2]);
+
+    let ppa = "ppa add sun --seller roof --buyer shop --energy 2kWh --price 20ct --from 2020-01-01";
+    assert_says(cli(&cluster, ppa), 0, &[]);
+    assert_says(
+        cli(&cluster, "ppa change sun --price 18ct --from 2031-06-01"),
+        0,
+        &[],
+    );
+    assert!(
+        !cluster
+            .path(&format!("data/node-1/disk/upgraded/entries-{NEWEST}"))
+            .exists()
+    );
+}

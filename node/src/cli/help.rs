@@ -45,6 +45,10 @@ const GROUPS: [(&str, &[(&str, &str)]); 3] = [
                 "List the proposals and actions that wait for signatures",
             ),
             ("approve", "Sign a proposed contract or a pending action"),
+            (
+                "asset",
+                "Create an asset, so that another party can offer it a PPA",
+            ),
             ("community", "Operate an energy community, and write its invoices"),
             (
                 "study",
@@ -64,6 +68,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 3] = [
             ),
             ("node", "Run one node"),
             ("keys", "Create and show keys, and found a cluster"),
+            ("role", "Grant, revoke and list the roles of keys"),
             ("token", "Make a token for reading private data"),
             ("member", "Add, remove and list nodes"),
             ("rules", "Show the version of the rules, or adopt a newer one"),

@@ -3,6 +3,7 @@
 //! Data goes to standard output and everything else to standard error. An error is one line, and the exit code gives its kind
 //! (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any other client.
 
+mod asset;
 mod audit;
 mod backup;
 mod bench;
@@ -28,6 +29,7 @@ mod ppa;
 mod printed_commands;
 mod progress;
 mod recover;
+mod role;
 mod rules;
 mod seal;
 mod signing;
@@ -73,6 +75,8 @@ enum Command {
     Approve(signing::Approve),
     Status(status::Status),
     Log(log::Command),
+    Role(role::Command),
+    Asset(asset::Command),
     Ppa(ppa::Command),
     Book(import::book::Book),
     Seal(seal::Command),
@@ -266,6 +270,8 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
         Command::Approve(command) => async move { command.run().await }.boxed_local(),
         Command::Status(command) => async move { command.run().await }.boxed_local(),
         Command::Log(command) => async move { command.run().await }.boxed_local(),
+        Command::Role(command) => async move { command.run().await }.boxed_local(),
+        Command::Asset(command) => async move { command.run().await }.boxed_local(),
         Command::Ppa(command) => async move { command.run().await }.boxed_local(),
         Command::Book(command) => async move { command.run().await }.boxed_local(),
         Command::Seal(command) => async move { command.run().await }.boxed_local(),

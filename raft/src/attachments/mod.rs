@@ -14,6 +14,7 @@
 //! A name identifies its content: different bytes must get a different name.
 
 mod batch;
+mod check;
 mod staging;
 
 use std::collections::{BTreeMap, BTreeSet};

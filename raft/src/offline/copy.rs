@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::read_only::ReadOnly;
 use super::{Image, write_file};
+use crate::attachments::Attachment;
 use crate::disk::Disk;
 use crate::{attachments, snapshot, wal};
 
@@ -34,6 +35,29 @@ pub async fn copy(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
             done => return done,
         }
     }
+}
+
+/// After a failed [`copy`], the attachments that the copy lacks because they are corrupt, missing or unreadable in `from`.
+///
+/// # Errors
+/// The copy didn't get as far as the attachments, or this user may not read one.
+pub async fn damaged_attachments(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Vec<Attachment>> {
+    let image = Image::open(to).await?;
+    let copied = BTreeSet::from_iter(image.disk().list(attachments::DIR).await?);
+
+    let mut damaged = Vec::new();
+    for attachment in image
+        .attachments()
+        .iter()
+        .filter(|file| !copied.contains(&file.name))
+    {
+        match super::read_attachment(&*from, attachment).await {
+            Ok(_) => {}
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Err(error),
+            Err(_) => damaged.push(attachment.clone()),
+        }
+    }
+    Ok(damaged)
 }
 
 async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {

@@ -12,6 +12,8 @@ use bytes::Bytes;
 use openraft::EntryPayload as Kind;
 
 pub use self::copy::copy;
+#[doc(hidden)]
+pub use self::copy::damaged_attachments;
 use self::read_only::ReadOnly;
 use crate::attachments::{self, Attachment, Attachments};
 use crate::checkpoint::Position;

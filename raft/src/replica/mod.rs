@@ -49,6 +49,7 @@ pub use self::links::LeaderLink;
 pub use self::stall::FailingVoters;
 pub use self::start::StartOptions;
 use crate::applier::Applier;
+use crate::attachments::AttachmentError;
 use crate::checkpoint::Position;
 use crate::config::{Config, Timing};
 use crate::error::{CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, WaitError};
@@ -301,6 +302,20 @@ impl Replica {
                 .await
                 .map_err(|_| WaitError::Stopped)
         })
+    }
+
+    /// Checks the newest snapshot's file that has this SHA-256, if there is one, and fetches it again if it is damaged.
+    ///
+    /// # Errors
+    /// The file is damaged, and no member has supplied it.
+    #[doc(hidden)]
+    pub async fn repair_attachment(&self, digest: [u8; 32]) -> Result<(), AttachmentError> {
+        let Some(attachment) = self.0.applier.attachment(digest) else {
+            return Ok(());
+        };
+        let attachments = &self.0.context.attachments;
+        let _held = attachments.hold([attachment.name.clone()]);
+        attachments.repair(&attachment).await
     }
 
     /// The replica's heartbeat interval and timeouts.

@@ -2,6 +2,7 @@
 
 mod acknowledged;
 mod host_files;
+mod repair;
 mod staging;
 
 use std::collections::BTreeMap;
@@ -21,6 +22,7 @@ use serde_json::json;
 
 use self::acknowledged::Acknowledged;
 use self::host_files::HostFiles;
+use self::repair::Repairer;
 use self::staging::Staging;
 use super::printed_commands::{as_called, quoted};
 use super::support::disk_source::Manifest;
@@ -38,12 +40,14 @@ use server::{errln, outln};
 const CATCH_UP: Duration = Duration::from_secs(10);
 /// The pause between two copies of a disk that is behind. A node persists its commit index within this time.
 const PAUSE: Duration = Duration::from_millis(150);
+/// How often a backup asks for repairs. More than one round is needed only if the node takes a snapshot meanwhile.
+const MAX_REPAIR_ROUNDS: u32 = 3;
 
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node can keep running.
 ///
 /// The backup has everything that the cluster had acknowledged when the command began; if that can't be confirmed, the command
 /// fails. It includes the cluster file and its public certificates, but no secret keys: keep safe copies of the files that it lists.
-/// `gridseal recover --from DIR` restores it.
+/// `gridseal recover --from DIR` restores it. If an archive file is damaged, the running node first fetches it from another one.
 #[derive(Debug, Args)]
 pub(super) struct Backup {
     /// Where to write it. The directory must not exist, or be empty.
@@ -88,7 +92,13 @@ impl Backup {
         let host_files = HostFiles::find(&self.place.data, file.as_deref())?;
 
         let staging = Staging::create(&self.to)?;
-        let image = copy(&disk, &staging.path, goal).await?;
+        let repairer = Repairer {
+            node,
+            data: &self.place.data,
+            api: cluster.node(node).map(|member| member.api.as_str()),
+            status: running.get(&node),
+        };
+        let image = copy(&disk, &staging.path, goal, &repairer).await?;
         let missing = goal.and_then(|goal| goal.missing_from(&image));
         if let Some(missing) = &missing {
             self.accept_stale(&format!("node {node} is behind: {missing}"))?;
@@ -255,13 +265,15 @@ fn cluster_text(
 }
 
 /// Copies the disk until the copy has all that was acknowledged, or the node has had its time to catch up.
-async fn copy(disk: &Path, to: &Path, goal: Option<Acknowledged>) -> Result<Image, Failure> {
+async fn copy(
+    disk: &Path,
+    to: &Path,
+    goal: Option<Acknowledged>,
+    repairer: &Repairer<'_>,
+) -> Result<Image, Failure> {
     let mut poll = None;
     loop {
-        let copied =
-            recovery::back_up(Arc::new(FileDisk::read_only(disk)), Arc::new(FileDisk::new(to))).await;
-        let image =
-            copied.map_err(|error| Failure::Usage(format!("can't copy {}: {error}", disk.display())))?;
+        let image = copy_once(disk, to, repairer).await?;
         let may_catch_up =
             matches!(goal, Some(goal @ Acknowledged::Committed(_)) if goal.missing_from(&image).is_some());
         // The time limit starts after the first copy, which may be slow.
@@ -269,5 +281,28 @@ async fn copy(disk: &Path, to: &Path, goal: Option<Acknowledged>) -> Result<Imag
         if !may_catch_up || !poll.again().await {
             return Ok(image);
         }
+    }
+}
+
+/// Copies the disk, after having the node repair the archive files that turn out to be damaged.
+async fn copy_once(disk: &Path, to: &Path, repairer: &Repairer<'_>) -> Result<Image, Failure> {
+    let source = Arc::new(FileDisk::read_only(disk));
+    let target = Arc::new(FileDisk::new(to));
+    let mut rounds = 0;
+    loop {
+        let error = match recovery::back_up(source.clone(), target.clone()).await {
+            Ok(image) => return Ok(image),
+            Err(error) => error,
+        };
+
+        // If the search fails too, the copy's own error is the one to report.
+        let damaged = offline::damaged_attachments(source.clone(), target.clone()).await;
+        let damaged = damaged.unwrap_or_default();
+        if damaged.is_empty() || rounds == MAX_REPAIR_ROUNDS {
+            return Err(Failure::Usage(format!("can't copy {}: {error}", disk.display())));
+        }
+
+        repairer.repair(disk, &damaged).await?;
+        rounds += 1;
     }
 }

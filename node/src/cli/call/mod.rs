@@ -192,7 +192,7 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
         "access.replaceKey" | "access.setAdmins" if answer.is_ok() => Some(BACKUP_WARNING.to_owned()),
         "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(
             "If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: \
-             gridseal call access.list".to_owned(),
+             gridseal role list".to_owned(),
         ),
         "access.revoke" if is_dated() => Some(
             "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),

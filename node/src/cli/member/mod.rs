@@ -9,10 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use ed25519_dalek::Signer as _;
-use gridseal_client::{ApiRequest, Client};
-use ledger::Timestamp;
-use ledger::crypto::jws::base64url;
+use gridseal_client::Client;
 use protocol::Call as _;
 use protocol::request::cluster;
 use protocol::response::node::cluster::Obeyed;
@@ -29,7 +26,7 @@ use super::{Failure, table, text};
 use server::backend::ChangeRefusal;
 use server::base::config::{Cluster, check_address};
 use server::keys::identity::{self, key_x, parse_key_x};
-use server::runtime::admin_command::{self, AdminCommand, AdminTask};
+use server::runtime::admin_command::AdminTask;
 use server::{errln, outln};
 
 /// How long a change may take.
@@ -483,21 +480,9 @@ pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask
     let poll = Poll::new(PAUSE, PATIENCE);
     let notice = WaitNotice::new();
     loop {
-        let leader::View { position, now, .. } = find(client, id).await?;
-        let mut nonce = [0; 16];
-        identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
-        let order = AdminCommand {
-            cluster: genesis.cluster(),
-            node: id,
-            order: task,
-            not_after: Timestamp::ZERO.plus(now.saturating_add(admin_command::LIFETIME_MS)),
-            nonce: base64url(&nonce),
-        };
-        let sign = |message: &[u8]| ledger::Signature(key.sign(message).to_bytes());
-        let token = admin_command::issue(&order, &identity::public(&key), sign);
-        let response = client
-            .request(position, &ApiRequest::of(&cluster::Order::new(token)))
-            .await?;
+        let view = find(client, id).await?;
+        let order = admin::order(&key, genesis.cluster(), &view, task)?;
+        let response = client.request(view.position, &order).await?;
         let response = response.map_err(|why| Failure::Unavailable(format!("node {id}: {why}")))?;
         // A new cluster has no genesis until its first election, and the ledger's time jumps after an outage.
         let is_temporary = matches!(response.code(), "no_leader" | "expired" | "busy");

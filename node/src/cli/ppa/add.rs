@@ -203,7 +203,17 @@ impl Add {
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);
         request.valid_from = session.date()?;
         request.notice = self.notice;
-        let written: WrittenContract = session.send(&request).await?.parse(contract::Propose::NAME)?;
+        let response = session.send(&request).await?;
+        if response.code() == "unknown_asset"
+            && let Some(other) = self.roles().into_iter().find(|side| !session.operates(side))
+        {
+            return Err(Failure::Refused(format!(
+                "nothing was proposed, because {} doesn't exist. If the id is right, its operator must first run: {}",
+                quoted(other),
+                command_line("asset add", &[other], "--key FILE")
+            )));
+        }
+        let written: WrittenContract = response.parse(contract::Propose::NAME)?;
         let from = request.valid_from.map_or_else(
             || "the epoch after its approval".to_owned(),
             |from| session.calendar.show(from),

@@ -9,7 +9,7 @@ use super::members::{KeyOrigin, PlannedVoter};
 use server::cluster::recovery::Source;
 
 pub(super) const REVOCATIONS: &str = "Keys and grants that were revoked after that entry become valid again, also those of admins. Before \
-    clients can reach the nodes, check `gridseal call access.list` and revoke them again. Offers and requests that were \
+    clients can reach the nodes, check `gridseal role list` and revoke them again. Offers and requests that were \
     withdrawn after that entry return and can be approved, so check `gridseal ppa list` and `gridseal pending --signed` too.";
 
 /// The text that is shown before anything is changed.

@@ -1,5 +1,5 @@
-//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out. They are reported in place of
-//! their symptoms, whose remedies would send the user to the network.
+//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out or don't vote yet. They are
+//! reported in place of their symptoms, whose remedies would send the user to the network.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use protocol::response::node::status::Status;
 use tokio::time::timeout;
 
 use super::problems::Problem;
+use super::quarantine::Blocker;
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::is_loopback;
 use server::fault_injection::FaultKind;
@@ -28,6 +29,8 @@ pub(super) struct Causes {
     foreign: Vec<(NodeId, ClusterId)>,
     /// The nodes that only dial out.
     pub(super) dial_outs: BTreeSet<NodeId>,
+    /// The voters that wait for an election which can't be held without them.
+    pub(super) blockers: Vec<Blocker>,
 }
 
 /// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its file.
@@ -57,6 +60,7 @@ impl Causes {
             usual,
             foreign: foreign.collect(),
             dial_outs: BTreeSet::new(),
+            blockers: Vec::new(),
         }
     }
 
@@ -114,7 +118,7 @@ impl Causes {
             };
             let leaders = statuses.iter().filter(|other| other.leads());
             let leader = leaders.max_by_key(|leader| leader.term);
-            has_minority || leader.is_some_and(|leader| is_apart(leader.node))
+            !self.blockers.is_empty() || has_minority || leader.is_some_and(|leader| is_apart(leader.node))
         };
         statuses
             .iter()
@@ -124,7 +128,7 @@ impl Causes {
     }
 
     pub(super) fn problems(&self) -> Vec<Problem> {
-        let mut problems = Vec::new();
+        let mut problems = Vec::from_iter(self.blockers.iter().map(Blocker::problem));
         if let Some((example, usual)) = self.usual {
             problems.extend(self.foreign.iter().map(|(node, cluster)| {
                 let what = format!("belongs to cluster {cluster}, but node {example} belongs to another one, {usual}");

@@ -1,10 +1,12 @@
 //! `gridseal status`: a summary of every node's state.
 
 mod causes;
+mod clocks;
 mod layout;
 mod leadership;
 mod links;
 mod problems;
+mod quarantine;
 mod unknown_keys;
 
 use std::collections::BTreeSet;
@@ -47,9 +49,10 @@ const RECHECK: Duration = Duration::from_millis(500);
 /// The status of a node that only dials out comes through a node that has a link with it.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, a missing gateway key, an
-/// overdue epoch, blocks that former voters left uncertified, or a wrong clock or ledger time;
+/// overdue epoch, blocks that former voters left uncertified, a lost archive file, or a wrong clock or ledger time;
 /// 3 no leader is confirmed by a majority, or a node sent no readable response, isn't ready, can't reach a voter, is stuck behind,
-/// has a hung disk, refuses new values, was removed, belongs to another cluster, or has an injected fault that breaks a link.
+/// has a hung disk, waits for an election that can't be held, refuses new values, was removed,
+/// belongs to another cluster, or has an injected fault that breaks a link.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -130,7 +133,15 @@ impl Status {
         // A starting `up` may announce its cluster file only after the first check.
         let targets = self.targets().await?;
         let client = self.credentials.client(targets.callable.clone(), PATIENCE)?;
-        let (reports, causes, leadership) = survey(&client, &targets).await?;
+        let (mut reports, causes, leadership) = survey(&client, &targets).await?;
+        let skews_ms = clocks::skews_ms(&statuses(&reports));
+        for status in reports
+            .iter_mut()
+            .filter_map(|report| report.status.as_mut().ok())
+        {
+            clocks::correct(status, &skews_ms);
+        }
+
         let statuses = statuses(&reports);
         let cut_off = causes.cut_off(&statuses);
         let stuck = stuck(&client, &reports, &cut_off).await;
@@ -328,6 +339,7 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
                 .as_ref()
                 .is_ok_and(|status| causes.is_foreign(status));
         }
+        causes.blockers = quarantine::blockers(&statuses(&reports), &causes.dial_outs);
         // A node that has seen the elections has also seen the faults of that time.
         let responding = reports.iter().filter(|report| report.own_status().is_some());
         if let Some(report) = responding.max_by_key(|report| report.own_status()?.recent_elections) {

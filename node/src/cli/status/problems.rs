@@ -54,6 +54,7 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
         problems.extend(hung_disk(status));
         problems.extend(reference.and_then(|reference| key(status, reference)));
         problems.extend(skew(status));
+        problems.extend(damaged_files(status));
         problems.extend(unknown_key(status, &members));
     }
     problems.extend(members.iter().copied().find_map(refusing_values));
@@ -245,6 +246,17 @@ fn hung_disk(status: &Status) -> Option<Problem> {
     );
     let remedy = "it counts as failed until the disk responds, so stop no other node; check its volume and the kernel's log, or replace it";
     Some(Problem::new(status.node, Failure::Unavailable, &what, remedy))
+}
+
+fn damaged_files(status: &Status) -> Option<Problem> {
+    let count = status.damaged_files.filter(|count| *count > 0)?;
+    let what = format!("has {count} damaged or missing archive file(s) that no other node could supply");
+    let remedy = format!(
+        "their epochs can't be billed or corrected there. Its log names the files; start the nodes that may have them, or copy them from \
+         a backup into node-{}/disk/archive in its data directory",
+        status.node
+    );
+    Some(Problem::new(status.node, Failure::Refused, &what, &remedy))
 }
 
 fn skew(status: &Status) -> Option<Problem> {

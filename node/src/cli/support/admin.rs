@@ -4,17 +4,20 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use ed25519_dalek::{Signer as _, SigningKey};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
-use ledger::Timestamp;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
+use ledger::{ClusterId, Timestamp};
 use protocol::Call as _;
+use protocol::request::cluster::Order;
 use protocol::request::envelope::Submit;
 use protocol::response::books::write::{Pending, Written};
 
 use super::{client, cluster_file, leader};
 use crate::cli::Failure;
 use server::keys::identity::{self, sign_envelope};
+use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;
@@ -59,6 +62,11 @@ impl AdminOptions {
 
     /// The addresses of the nodes to contact.
     pub(in crate::cli) fn nodes(&self) -> Result<Vec<String>, Failure> {
+        if self.node.is_empty()
+            && let Some(data) = &self.data
+        {
+            cluster_file::find_with_data(self.cluster.as_deref(), data)?;
+        }
         client::addresses(&self.node, self.cluster.as_deref())
     }
 
@@ -110,6 +118,28 @@ pub(in crate::cli) async fn submit(
     }
     response.clone().parse::<Written>(Submit::NAME)?;
     Ok(response)
+}
+
+/// A signed command to the node that gave this view.
+pub(in crate::cli) fn order(
+    key: &SigningKey,
+    cluster: ClusterId,
+    view: &leader::View,
+    task: AdminTask,
+) -> Result<ApiRequest, Failure> {
+    let mut nonce = [0; 16];
+    identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
+    let order = AdminCommand {
+        cluster,
+        node: view.status.node,
+        order: task,
+        not_after: Timestamp::ZERO.plus(view.now.saturating_add(admin_command::LIFETIME_MS)),
+        nonce: base64url(&nonce),
+    };
+
+    let sign = |message: &[u8]| ledger::Signature(key.sign(message).to_bytes());
+    let token = admin_command::issue(&order, &identity::public(key), sign);
+    Ok(ApiRequest::of(&Order::new(token)))
 }
 
 /// What to tell an admin whose signature was recorded without completing the change; `None` if the change was made.

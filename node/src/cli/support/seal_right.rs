@@ -81,7 +81,7 @@ pub(in crate::cli) async fn check(client: &Client) -> Result<bool, Failure> {
             Ok(false)
         }
         Sealer::Nobody => Err(Failure::Refused(
-        "--seal needs the role `operator` on `*`, which the admins can grant with `access.grant`; nothing was booked. Leave out \
+        "--seal needs the role `operator` on `*`, which the admins can grant with `gridseal role grant`; nothing was booked. Leave out \
              --seal, and let each operator seal its assets or the admins turn on automatic sealing with `access.setSealPolicy`"
             .to_owned(),
     ))

@@ -15,6 +15,9 @@ pub(crate) async fn run(context: Arc<Context>, members: impl Fn() -> BTreeMap<u6
     let attachments = &context.attachments;
     loop {
         let damaged = attachments.next_damaged(RETRY_INTERVAL).await;
+        if attachments.notice_return(&damaged).await {
+            continue;
+        }
 
         let mut refusals = Vec::new();
         for (peer, addr) in members() {

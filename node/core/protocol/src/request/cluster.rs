@@ -40,7 +40,8 @@ request! {
 
 request! {
     /// An admin's order to this node: a compact JWS with a command. `transfer` hands leadership over, `snapshot` takes a
-    /// snapshot and drops the log it covers. It is valid once, for at most a minute.
+    /// snapshot and drops the log it covers. `repair` fetches a damaged archive file again, and may also be signed with the
+    /// node's own key. An order is valid once, for at most a minute.
     Order = "cluster.order" [Local] -> cluster::Obeyed;
     required {
         order: String = ("order", STRING, "the JWS, typ gridseal-order+jws"),

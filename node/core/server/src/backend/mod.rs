@@ -420,6 +420,14 @@ pub struct Health {
     pub broken_link: Option<raft::LeaderLink>,
     /// The round-trip time to each member, as of its last response.
     pub round_trips: BTreeMap<NodeId, Duration>,
+    /// How far the clock of each member that has responded recently is ahead of this node's, in milliseconds.
+    pub(crate) clocks_ahead_ms: BTreeMap<NodeId, i64>,
+    /// Whether this node takes no part in elections yet, because its disk is a copy or has lost data.
+    pub(crate) is_quarantined: bool,
+    /// Whether that is because it has lost data.
+    pub(crate) has_lost_data: bool,
+    /// The number of damaged or missing archive files that no other node has supplied.
+    pub(crate) unrepaired_files: u64,
     /// The number of elections that this node saw in the last ten minutes.
     pub recent_elections: usize,
     /// The `[timing]` settings that this node runs with.

@@ -57,8 +57,8 @@ impl State {
         match self {
             State::Quarantined => format!(
                 "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it, or \
-                 half of them are copies too{advice}. If the node \
-                 was only moved and has not run since the copy was made, delete {mark}"
+                 half of them are copies too. To end the wait, delete {mark}, but only if the copy was taken after the old node had \
+                 stopped for good{advice}"
             ),
             State::Restoring | State::Joined => format!(
                 "node {node} was started from a copy of its data. If a majority was restored that way, what was sealed after the copy \
@@ -122,7 +122,7 @@ fn recovery_advice(replica: &Replica, started: Instant) -> &'static str {
     if replica.live_leader().is_some() || started.elapsed() < replica.timing().append {
         return "";
     }
-    ". Start the other nodes, and check the network. Only if they have no leader and a majority is lost for good, stop all nodes and \
+    ". Only if nothing else ends the wait, because a majority is lost for good or the others all only dial out, stop all nodes and \
      run `gridseal recover`"
 }
 

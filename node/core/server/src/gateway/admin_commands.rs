@@ -17,6 +17,8 @@ use crate::runtime::status;
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
 /// How long a requested snapshot waits while no block gets its certificate. Clients wait longer than this for the response.
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(11);
+/// How long a repair may take before the client has to ask again. The transfer goes on meanwhile.
+const REPAIR_PATIENCE: Duration = Duration::from_secs(10);
 
 /// The commands received, until they expire.
 #[derive(Debug, Default)]
@@ -65,6 +67,14 @@ pub(super) async fn execute(
         AdminTask::Snapshot {} => snapshot(replica, checkpoints, ledger)
             .await
             .map(AdminOutcome::Snapshot),
+        AdminTask::Repair { file } => repair(replica, file).await.map(|()| AdminOutcome::Intact),
+    }
+}
+
+async fn repair(replica: &Replica, file: Digest) -> Result<(), AdminError> {
+    match tokio::time::timeout(REPAIR_PATIENCE, replica.repair_attachment(file.0)).await {
+        Ok(repaired) => repaired.map_err(|error| AdminError::Impossible(error.to_string())),
+        Err(_) => Err(AdminError::Unknown("the file is still being fetched".to_owned())),
     }
 }
 

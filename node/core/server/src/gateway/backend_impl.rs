@@ -220,6 +220,9 @@ impl Backend for Gateway {
         let probed = self.prober().health();
         Health {
             unlinkable: dial_out::unlinkable(&status, &probed.registry),
+            is_quarantined: self.inner.replica.is_quarantined(),
+            has_lost_data: self.inner.replica.data_loss().is_some(),
+            unrepaired_files: self.inner.archive.attachments().unrepaired(),
             stalls,
             joined_apis,
             awaited_certificate: self.inner.status_cell.awaited_certificate(),

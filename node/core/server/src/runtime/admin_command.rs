@@ -8,7 +8,8 @@
 //! ```
 //!
 //! It is valid for one node of one cluster, until `not_after`, and once per process. It must be signed by any one admin
-//! or, in a development cluster, by a gateway key.
+//! or, in a development cluster, by a gateway key. The node's own key may ask for a repair, because `gridseal backup` runs where
+//! that key is, and an admin's may be kept elsewhere.
 
 use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
@@ -35,6 +36,11 @@ pub enum AdminTask {
     },
     /// Take a snapshot, and drop the log that it covers.
     Snapshot {},
+    /// Check an archive file of the newest snapshot, and fetch it from another node if it is damaged.
+    Repair {
+        /// The SHA-256 that the file should have.
+        file: Digest,
+    },
 }
 
 /// A command from an admin to one node.
@@ -66,6 +72,8 @@ pub enum AdminOutcome {
     Leads(NodeId),
     /// The snapshot covers the log up to this index; `None` where there was no log yet.
     Snapshot(Option<u64>),
+    /// The file is intact, or the newest snapshot doesn't need it.
+    Intact,
 }
 
 /// Why a command was not executed.
@@ -113,6 +121,21 @@ pub fn read(
     now: Timestamp,
 ) -> Result<Option<AdminCommand>, Refusal> {
     read_from(token, node, genesis, [&genesis.admins, &genesis.gateways], now)
+}
+
+/// [`read`] for a repair that is signed with the node's `own` key. `None` if another key has signed the command, or it has another task.
+pub(crate) fn read_repair(
+    token: &str,
+    node: NodeId,
+    genesis: &Genesis,
+    own: PublicKey,
+    now: Timestamp,
+) -> Option<Result<Option<AdminCommand>, Refusal>> {
+    match read_from(token, node, genesis, [&[own], &[]], now) {
+        Err(Refusal::UnknownSigner {}) => None,
+        Ok(Some(command)) if !matches!(command.order, AdminTask::Repair { .. }) => None,
+        read => Some(read),
+    }
 }
 
 /// [`read`] with the admins and gateways that are in force instead of the genesis's.
@@ -226,6 +249,28 @@ mod tests {
         assert_eq!(
             super::read(&token(&good, &key(8)), 2, &genesis, late),
             Err(Refusal::Expired { not_after, now: late })
+        );
+    }
+
+    #[test]
+    fn the_nodes_own_key_may_only_ask_for_a_repair() {
+        let genesis = genesis(false);
+        let read = |token: &str| read_repair(token, 2, &genesis, public(&key(2)), Timestamp::ZERO);
+        let mut command = order(&genesis);
+        for task in [AdminTask::Transfer { to: 3 }, AdminTask::Snapshot {}] {
+            command.order = task;
+            assert_eq!(read(&token(&command, &key(2))), None);
+        }
+
+        command.order = AdminTask::Repair {
+            file: Digest([5; 32]),
+        };
+        assert_eq!(read(&token(&command, &key(2))), Some(Ok(Some(command.clone()))));
+        let of_stranger = token(&command, &key(7));
+        assert_eq!(read(&of_stranger), None);
+        assert_eq!(
+            super::read(&of_stranger, 2, &genesis, Timestamp::ZERO),
+            Err(Refusal::UnknownSigner {})
         );
     }
 

@@ -209,6 +209,9 @@ fn spawn_gateway_tasks(
     let replica = gateway.replica();
 
     prober.note_genesis(genesis, gateway.lineage().number() > 0);
+    if setup.is_founder() && replica.started_empty() {
+        prober.note_founding();
+    }
     let probing = Arc::clone(&prober).run(replica.clone(), Arc::clone(&setup.seams.disk));
     supervisor.spawn("peer prober", probing);
 

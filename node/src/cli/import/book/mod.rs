@@ -181,7 +181,7 @@ impl Book {
         let response = client.call(0, &request).await?;
         if matches!(response.code(), "missing_role" | "reader_unknown") {
             return Err(Failure::Refused(format!(
-                "nothing was booked, because this needs the role `metering` on {}; the admins can grant it with `access.grant`",
+                "nothing was booked, because this needs the role `metering` on {}; the admins can grant it with `gridseal role grant`",
                 quoted(&self.meter)
             )));
         }

@@ -93,8 +93,10 @@ impl MemberFiles {
 
         self.insert_below_peer(id, &lines)?;
         Ok(Some(format!(
-            "Your node only dials out. Commands and browsers on this host reach it at {}.",
-            node.api
+            "Your node only dials out. Commands and browsers on this host reach it at {}. For other programs, add this line \
+             to /etc/hosts:\n  127.0.0.1 {}",
+            node.api,
+            host_of(&node.api)
         )))
     }
 

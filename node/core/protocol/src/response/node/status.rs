@@ -118,6 +118,12 @@ pub struct Status {
     pub awaited_certificate: Option<AwaitedCertificate>,
     /// The cluster's id according to this node's genesis file. Unlike `cluster`, it is known before the first election.
     pub configured_cluster: Option<Hex>,
+    /// Why this node doesn't vote until the others have a leader: it runs on a `copy` of its data, or after a `loss` of some.
+    #[schemars(extend("enum" = ["copy", "loss", null]))]
+    pub quarantine: Option<String>,
+    /// The number of archive files that this node has found damaged or missing, and that no other node could supply.
+    #[schemars(with = "u64")]
+    pub damaged_files: Option<u64>,
 }
 
 impl Status {
@@ -200,6 +206,8 @@ pub struct Member {
     pub unreachable: Option<String>,
     /// The round-trip time from this node as of the member's last response, in milliseconds, rounded up.
     pub round_trip_ms: Option<u64>,
+    /// How far its clock is ahead of this node's, in milliseconds; null without a recent response.
+    pub clock_ahead_ms: Option<i64>,
 }
 
 /// When a node seals epochs by itself.

@@ -80,11 +80,13 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             .round_trips
             .get(node)
             .map(|took| took.as_micros().div_ceil(1000) as u64),
+        clock_ahead_ms: health.clocks_ahead_ms.get(node).copied(),
     });
     let unknown_keys = health.unknown_keys.iter().map(|(node, key)| PresentedKey {
         node: *node,
         key: base64url(key),
     });
+    let quarantine = if health.has_lost_data { "loss" } else { "copy" };
     let lineage = backend.lineage();
     Status {
         cluster: Hex(ledger.cluster),
@@ -139,6 +141,8 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         unknown_keys: Some(unknown_keys.collect()),
         awaited_certificate: health.awaited_certificate.clone(),
         configured_cluster: health.configured_cluster.map(Hex),
+        quarantine: health.is_quarantined.then(|| quarantine.to_owned()),
+        damaged_files: Some(health.unrepaired_files),
         checkpoints: Some(Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,
@@ -266,10 +270,12 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let access = ledger.access();
         let [admins, gateways] =
             [access.admins(), access.gateways()].map(|keys| Vec::from_iter(keys.iter().copied()));
-        (
-            node,
-            admin_command::read_from(&token, node, genesis, [&admins, &gateways], ledger.now())?,
-        )
+        let own = request.backend.node_key();
+        let read =
+            admin_command::read_repair(&token, node, genesis, own, ledger.now()).unwrap_or_else(|| {
+                admin_command::read_from(&token, node, genesis, [&admins, &gateways], ledger.now())
+            });
+        (node, read?)
     };
     let order = read.ok_or_else(|| {
         ApiError::invalid_bytes(
@@ -281,6 +287,7 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (leader, snapshot) = match request.backend.obey(order).await? {
         AdminOutcome::Leads(leader) => (Some(leader), None),
         AdminOutcome::Snapshot(index) => (None, Some(index)),
+        AdminOutcome::Intact => (None, None),
     };
     Ok(ApiResponse::json(Obeyed { leader, snapshot }))
 }

@@ -284,6 +284,7 @@ impl Backend for Solo {
                 AdminTask::Transfer { .. } if !leads => Err(AdminError::NotLeader { leader: None }),
                 AdminTask::Transfer { to } => Ok(AdminOutcome::Leads(to)),
                 AdminTask::Snapshot {} => Ok(AdminOutcome::Snapshot(Some(7))),
+                AdminTask::Repair { .. } => Ok(AdminOutcome::Intact),
             }
         })
     }

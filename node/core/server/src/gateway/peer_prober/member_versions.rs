@@ -1,7 +1,8 @@
 //! Decides which entry versions may be written, so that no member receives an entry that it can't decode.
 //!
 //! A version that the log implies waits for nobody: a member that can't read it has halted already. Any other version waits until all
-//! members were once seen to read it. From then on, only a member that answers with an older version holds it back.
+//! members were once seen to read it. From then on, only a member that answers with an older version holds it back. A node that founds
+//! a cluster begins as if it had seen all members read price changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

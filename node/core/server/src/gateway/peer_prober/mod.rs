@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::SAFEGUARDS_VERSION;
+use ledger::log::action::{REPLACEMENT_VERSION, SAFEGUARDS_VERSION};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Genesis, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
@@ -80,6 +80,13 @@ impl State {
         (answer.received.elapsed() <= VALID).then_some(answer)
     }
 
+    /// A member's clock according to its last answer. The response's transit time is ignored, so this underestimates it.
+    fn clock_of(&self, node: NodeId) -> Option<Timestamp> {
+        let answer = self.fresh(node)?;
+        let read = Timestamp::ZERO.plus(answer.report?.clock_ms);
+        Some(read.plus(millis(answer.received.elapsed())))
+    }
+
     /// The responding members that may have seen an unreachable one read the newest entry version.
     fn possible_informants(&self) -> Vec<NodeId> {
         if self.unreachable.is_empty() || self.versions.seen() == NEWEST {
@@ -118,6 +125,13 @@ impl PeerProber {
     /// Takes note of the entry versions that the cluster's founding implies.
     pub(crate) fn note_genesis(&self, genesis: &Genesis, is_recovered: bool) {
         self.state.lock().versions.note_genesis(genesis, is_recovered);
+    }
+
+    /// Assumes that all founders read price changes, so that one which hasn't started yet doesn't hold them back.
+    ///
+    /// Newer versions still wait for every member. Nothing depends on them, and one of them is written unasked.
+    pub(crate) fn note_founding(&self) {
+        self.state.lock().versions.note_seen(REPLACEMENT_VERSION);
     }
 
     /// Probes until the replica is gone.
@@ -368,17 +382,11 @@ impl PeerProber {
         let own = self.clock.now();
         let state = self.state.lock();
 
-        // The response's transit time is ignored, so this underestimates the peer's clock.
-        let reported = |node| {
-            let answer = state.fresh(node)?;
-            let read = Timestamp::ZERO.plus(answer.report?.clock_ms);
-            Some(read.plus(millis(answer.received.elapsed())))
-        };
         let clock = |node| {
             if node == self.node {
                 Some(own)
             } else {
-                reported(node)
+                state.clock_of(node)
             }
         };
 
@@ -469,7 +477,9 @@ impl PeerProber {
 
         let minus = |a: Timestamp, b: Timestamp| a.get().cast_signed() - b.get().cast_signed();
         let state = self.state.lock();
+        let clock_ahead_ms = |node: &NodeId| Some((*node, minus(state.clock_of(*node)?, clocks.own)));
         Health {
+            clocks_ahead_ms: state.members.iter().filter_map(clock_ahead_ms).collect(),
             removed: state.removed,
             registry,
             unreachable: state.unreachable.clone(),

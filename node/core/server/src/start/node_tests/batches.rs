@@ -25,8 +25,7 @@ pub(super) fn batch(meters: [&str; 2]) -> Action {
 async fn a_member_that_is_down_blocks_batches_only_if_it_was_never_seen() {
     on_local_set(async {
         let three = Three::new("");
-        let (one, two) = (three.start(1, None).await, three.start(2, None).await);
-        act(&one, settle("other", 6, 5)).await;
+        let [one, two] = three.start_two_of_an_earlier_founding().await;
         for node in [&one, &two] {
             let refused = within("a refusal", node.gateway().submit(batch(["a", "b"]), None)).await;
             assert_eq!(

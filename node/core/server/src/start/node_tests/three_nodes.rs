@@ -189,6 +189,25 @@ impl Three {
         started.await.expect("the replica starts")
     }
 
+    /// Starts nodes 1 and 2 in a cluster that an earlier release has founded, so that they know nothing of node 3's build.
+    pub(super) async fn start_two_of_an_earlier_founding(&self) -> [Node; 2] {
+        let founders = [self.start(1, None).await, self.start(2, None).await];
+        act(&founders[0], settle("other", 6, 5)).await;
+        let records = [1, 2].map(|id| self.dir.path().join(format!("node-{id}/upgraded")));
+        for record in &records {
+            reached("the founders' mark", || record.join("entries-8").exists()).await;
+            assert!(!record.join("entries-9").exists());
+        }
+        stop(founders).await;
+
+        for record in records {
+            std::fs::remove_dir_all(record).expect("the record");
+        }
+        let nodes = [self.start(1, None).await, self.start(2, None).await];
+        act(&nodes[0], settle("other", 6, 5)).await;
+        nodes
+    }
+
     pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {
         self.start_at(Home::default(), id, falsify).await
     }

@@ -183,7 +183,7 @@ async fn a_leaders_wrong_clock_does_not_move_the_ledger_time_and_is_reported_as_
 async fn time_does_not_jump_while_a_member_may_run_an_older_build() {
     on_local_set(async {
         let three = Three::new("");
-        let (one, two) = (three.start(1, None).await, three.start(2, None).await);
+        let [one, two] = three.start_two_of_an_earlier_founding().await;
         keyed(&one).await;
         three.shift_clocks(&ALL, DAY);
         reached("lag", || one.gateway().health().lag_ms > Some(DAY / 2)).await;

@@ -1,5 +1,7 @@
 //! Finds the cluster file that a command uses.
 
+mod own_node;
+
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -26,8 +28,16 @@ pub(in crate::cli) fn is_production() -> bool {
 }
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
-/// the built-in one. From then on, clients trust the CA that the file names.
+/// the built-in one. From then on, clients trust the CA that the file names, and also reach the party's own node where it listens.
 pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<PathBuf>), Failure> {
+    find_with_data(named, Path::new(DATA))
+}
+
+/// [`find`] for a party whose data directory is `data`, or else the default one beside the cluster file.
+pub(in crate::cli) fn find_with_data(
+    named: Option<&Path>,
+    data: &Path,
+) -> Result<(Cluster, Option<PathBuf>), Failure> {
     let here = Path::new(HERE);
     let Some(path) = named.or(here.exists().then_some(here)) else {
         return Ok((Cluster::shipped(), None));
@@ -35,6 +45,9 @@ pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<Path
     let cluster = Cluster::read(path)?;
     let tls = Tls::read(path)?;
     HAS_READ_PRODUCTION.fetch_or(!cluster.development, Ordering::Relaxed);
+    for data in [data, &path.with_file_name(DATA)] {
+        own_node::reach_directly(&cluster, &tls, data);
+    }
     if let Some(ca) = tls.ca {
         trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
     }
@@ -49,7 +62,7 @@ pub(in crate::cli) fn for_calls(named: Option<&Path>) -> Result<Cluster, Failure
 
 /// Like [`find`], for a command that works on a data directory.
 pub(in crate::cli) fn of(place: &ClusterPaths) -> Result<(Cluster, Option<PathBuf>), Failure> {
-    find(path_of(place).as_deref())
+    find_with_data(path_of(place).as_deref(), &place.data)
 }
 
 /// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes` has written there.

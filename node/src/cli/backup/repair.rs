@@ -1,0 +1,112 @@
+//! Has the running node fetch the archive files that a backup has found damaged. The backup itself never writes to the node's disk.
+
+use std::path::Path;
+use std::time::Duration;
+
+use ed25519_dalek::SigningKey;
+use ledger::crypto::jws::base64url;
+use ledger::{Digest, NodeId};
+use protocol::response::node::status::Status;
+use raft::Attachment;
+
+use crate::cli::support::poll::Poll;
+use crate::cli::support::{admin, leader};
+use crate::cli::{Failure, text};
+use server::client::Client;
+use server::keys::identity;
+use server::runtime::admin_command::AdminTask;
+
+/// How long the node may take to fetch one file, which allows for a home's line.
+const PATIENCE: Duration = Duration::from_secs(600);
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// The node whose disk is copied.
+pub(super) struct Repairer<'a> {
+    pub(super) node: NodeId,
+    pub(super) data: &'a Path,
+    /// `None` if the cluster file lacks the node.
+    pub(super) api: Option<&'a str>,
+    /// `None` if it doesn't run.
+    pub(super) status: Option<&'a Status>,
+}
+
+impl Repairer<'_> {
+    /// Returns once the node has intact copies of these files.
+    pub(super) async fn repair(&self, disk: &Path, damaged: &[Attachment]) -> Result<(), Failure> {
+        let node = self.node;
+        let mut failures = Vec::new();
+        // The node is asked for all files, so that it repairs what it can, and `status` counts the others.
+        for file in damaged {
+            let path = disk.join("archive").join(&file.name);
+            match self.fetch(file).await {
+                Ok(()) => text::note(&format!(
+                    "{} was damaged, and node {node} has repaired it.",
+                    path.display()
+                )),
+                Err(why) => failures.push((path, why)),
+            }
+        }
+
+        let Some((path, why)) = failures.first() else {
+            return Ok(());
+        };
+        let others = match failures.len() - 1 {
+            0 => String::new(),
+            count => format!(", as are {count} more file(s)"),
+        };
+        Err(text::printable_failure(Failure::Usage(format!(
+            "{} is corrupt or missing{others}, and node {node} can't repair it: {why}. No backup was written. Start all nodes, or copy \
+             that file there from another node or an earlier backup, and then repeat this command. Or back up another node",
+            path.display()
+        ))))
+    }
+
+    async fn fetch(&self, file: &Attachment) -> Result<(), Failure> {
+        let (Some(api), Some(status)) = (self.api, self.status) else {
+            return Err(Failure::Unavailable("it doesn't respond".to_owned()));
+        };
+        let client = Client::new([api.to_owned()], PATIENCE);
+        let key = self.key_in_use(status)?;
+        let task = AdminTask::Repair {
+            file: Digest(file.digest),
+        };
+
+        let poll = Poll::new(PAUSE, PATIENCE);
+        loop {
+            let view = leader::best_view(&client).await?;
+            let order = admin::order(&key, status.cluster.0, &view, task)?;
+            let response = client.request(0, &order).await?.map_err(Failure::Unavailable)?;
+            if response.is_ok() {
+                return Ok(());
+            }
+            if response.code() == "unknown_signer" {
+                return Err(Failure::Refused(
+                    "it runs release 0.10.0 or an older one".to_owned(),
+                ));
+            }
+
+            let is_temporary = matches!(response.code(), "outcome_unknown" | "expired" | "busy");
+            if !is_temporary || !poll.again().await {
+                return Err(Failure::Refused(response.message().to_owned()));
+            }
+        }
+    }
+
+    /// The key with which the node runs. After `keys renew`, that is an earlier one until the node restarts.
+    fn key_in_use(&self, status: &Status) -> Result<SigningKey, Failure> {
+        let path = identity::node_key_path(self.data, self.node);
+        let is_in_use = |key: &SigningKey| {
+            let public = base64url(&identity::public(key).0);
+            status.key.as_ref().is_some_and(|used| used.x == public)
+        };
+
+        let earlier = identity::earlier_key_paths(&path).into_iter();
+        match earlier
+            .filter_map(|path| identity::read_key(&path).ok())
+            .find(is_in_use)
+        {
+            Some(key) => Ok(key),
+            None => Ok(identity::read_key(&path)?),
+        }
+    }
+}

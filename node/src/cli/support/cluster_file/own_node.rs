@@ -1,0 +1,102 @@
+//! Lets commands reach the party's own node where it listens, because a router may forward only the connections from outside.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::Path;
+
+use gridseal_client::set_listening_addresses;
+
+use server::base::config::{Cluster, Member, Tls, split_scheme};
+use server::keys::identity::host_certificate::https_files;
+use server::keys::identity::node_key_path;
+
+/// Makes this process's clients also try the listening addresses of the nodes whose keys are in `data`.
+pub(super) fn reach_directly(cluster: &Cluster, tls: &Tls, data: &Path) {
+    for node in &cluster.nodes {
+        if serves_https_here(node, tls, data) {
+            set_listening_addresses(split_scheme(&node.api).1, listening_addresses(node));
+        }
+    }
+}
+
+/// Whether the node runs on this host with a certificate. Behind a proxy it has none, and a customer lacks its key.
+fn serves_https_here(node: &Member, tls: &Tls, data: &Path) -> bool {
+    let has_certificate = tls.https.contains_key(&node.id) || https_files(data).key.exists();
+    split_scheme(&node.api).0 && has_certificate && node_key_path(data, node.id).is_file()
+}
+
+/// Where its own host reaches a node, other than at its public address.
+fn listening_addresses(node: &Member) -> Vec<String> {
+    if node.bind_api == split_scheme(&node.api).1 {
+        return Vec::new();
+    }
+    let wildcard = node.bind_api.parse::<SocketAddr>().ok();
+    let Some(wildcard) = wildcard.filter(|address| address.ip().is_unspecified()) else {
+        return vec![node.bind_api.clone()];
+    };
+
+    // `[::]` may stand for either family, or for both.
+    let mut loopbacks = vec![IpAddr::from(Ipv4Addr::LOCALHOST)];
+    if wildcard.is_ipv6() {
+        loopbacks.push(Ipv6Addr::LOCALHOST.into());
+    }
+    let with_port = |ip| SocketAddr::new(ip, wildcard.port()).to_string();
+    loopbacks.into_iter().map(with_port).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn node(api: &str, bind_api: &str) -> Member {
+        let text =
+            format!("[[node]]\nid = 1\napi = '{api}'\npeer = 'a.example:2'\nbind_api = '{bind_api}'\n");
+        Cluster::parse("cluster.toml", &text)
+            .expect("valid")
+            .nodes
+            .remove(0)
+    }
+
+    #[test]
+    fn a_wildcard_is_reached_on_loopback_and_any_other_listener_at_its_address() {
+        for (bind_api, expected) in [
+            ("[::]:7", &["127.0.0.1:7", "[::1]:7"][..]),
+            ("0.0.0.0:7", &["127.0.0.1:7"]),
+            ("192.168.1.2:7", &["192.168.1.2:7"]),
+            ("cellar:7", &["cellar:7"]),
+            ("a.example:1", &[]),
+        ] {
+            assert_eq!(
+                listening_addresses(&node("https://a.example:1", bind_api)),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn only_a_node_with_its_key_and_its_certificate_here_is_reached_directly() {
+        for bits in 0..8 {
+            let [is_https, has_key, has_certificate] = [1, 2, 4].map(|bit| bits & bit != 0);
+            let data = tempfile::tempdir().expect("a directory");
+            let data = data.path();
+            if has_key {
+                fs::create_dir(data.join("node-1")).expect("a directory");
+                fs::write(node_key_path(data, 1), "").expect("written");
+            }
+            if has_certificate {
+                fs::write(https_files(data).key, "").expect("written");
+            }
+
+            let api = if is_https {
+                "https://a.example:1"
+            } else {
+                "a.example:1"
+            };
+            assert_eq!(
+                serves_https_here(&node(api, "[::]:7"), &Tls::default(), data),
+                bits == 7
+            );
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! `gridseal role` and `gridseal asset`, with a user's mistakes.
+
+use std::fs;
+
+use crate::common::parties::{Parties, Party};
+
+#[track_caller]
+fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
+    let (got, out, error) = party.run(&Vec::from_iter(command.split(' ')));
+    let text = out + &error;
+    assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
+    text
+}
+
+#[test]
+fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
+    let parties = Parties::start("");
+    let [coop, factory, grid] = &parties.all;
+    let public = coop.ok(&["keys", "new", "work.key"]);
+    fs::write(parties.dir.path().join("coop.pub"), &public).expect("written");
+    let of_factory = factory.ok(&["keys", "new", "work.key"]);
+
+    says(
+        coop,
+        "role grant operator,owner --to ../coop.pub --on coop/",
+        2,
+        "possible values",
+    );
+    says(
+        coop,
+        "role grant operator --to nobody.pub --on coop/",
+        2,
+        "expected a public key",
+    );
+    says(
+        coop,
+        "role grant operator --to ../coop.card --on coop/",
+        2,
+        "only a public key",
+    );
+    let refusal = says(
+        coop,
+        "role grant operator --to work.key --on coop/",
+        2,
+        "secret key",
+    );
+    let secret = fs::read_to_string(coop.dir.join("work.key")).expect("the key");
+    assert!(secret.split_whitespace().all(|word| !refusal.contains(word)));
+
+    let grant = "role grant operator,metering --to ../coop.pub --on coop/";
+    for _ in 0..2 {
+        says(coop, grant, 0, "Once 1 more admin has run");
+    }
+    assert!(!says(grid, "role list", 0, "admin").contains("operator"));
+    says(
+        coop,
+        "asset add coop/roof --key work.key",
+        1,
+        "needs the role `operator`",
+    );
+    for admin in [grid, factory] {
+        assert_eq!(
+            says(admin, grant, 0, "begin with coop/")
+                .matches("In force")
+                .count(),
+            2
+        );
+    }
+    for admin in [coop, grid] {
+        says(
+            admin,
+            &format!("role grant operator --to {} --on factory/", of_factory.trim()),
+            0,
+            "",
+        );
+    }
+
+    let add = |arguments: &str, code, expected| {
+        says(
+            coop,
+            &format!("asset add {arguments} --key work.key"),
+            code,
+            expected,
+        )
+    };
+    add("coop/roof --upstream coop/farm", 1, "coop/farm doesn't exist");
+    add("coop/farm", 0, "Created");
+    add("coop/roof --upstream coop/farm", 0, "Created");
+    add("coop/roof --upstream coop/farm", 0, "Nothing was changed");
+    add("coop/roof", 0, "Nothing was changed");
+    add("coop/farm --upstream coop/roof", 1, "was not changed");
+    add("factory/plant", 1, "needs the role `operator`");
+    let roof = says(
+        coop,
+        "call asset.get assetId=coop/roof epoch=1 --key work.key",
+        0,
+        "",
+    );
+    assert_eq!(roof.matches("coop/farm").count(), 2, "{roof}");
+
+    let ppa = "ppa add sun --seller coop/roof --buyer factory/plant --energy 1kWh --price 9ct --key work.key";
+    says(coop, ppa, 1, "asset add factory/plant --key FILE");
+    says(factory, "asset add factory/plant --key work.key", 0, "Created");
+    says(coop, ppa, 0, "Proposed");
+    let reader = format!(
+        "role grant reader --to {} --on coop/roof --key work.key",
+        of_factory.trim()
+    );
+    says(coop, &reader, 0, "the one asset coop/roof");
+
+    // A role that the key lacks doesn't keep the next one from being revoked.
+    let revoke = "role revoke auditor,metering --from ../coop.pub --on coop/";
+    says(coop, revoke, 1, "Once 1 more admin has run");
+    says(grid, revoke, 1, "In force");
+    assert!(!says(factory, "role list", 0, "operator").contains("metering"));
+}
