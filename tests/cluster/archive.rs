@@ -115,7 +115,8 @@ fn names(directory: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_until_they_are_back() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_until_they_are_back() {
     let cluster = Plan::nodes(3).options("[archive]\nafter_epochs = 2\n").start();
     let body = json!({"assetId": "pv", "balancerule": {"to": "seller"}});
     write(&cluster, "asset.upsert", &body, "rule");
