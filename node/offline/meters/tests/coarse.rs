@@ -288,3 +288,75 @@ fn a_damaged_profile_is_refused_or_keeps_each_number_in_its_hour() {
     }
     assert!(accepted > 50, "{accepted}");
 }
+
+fn refusal(file: &str, layout: &str) -> String {
+    try_read("a.csv", file.as_bytes(), layout)
+        .err()
+        .expect(file)
+        .to_string()
+}
+
+#[test]
+fn a_profile_is_refused_if_a_column_names_several_meters() {
+    for (heading, stated) in [
+        ("house", "columns.house = 'meter'"),
+        ("meter id", ""),
+        ("NMI", ""),
+    ] {
+        let layout = format!("{PROFILE}{stated}");
+        let file = |ids: &[u8]| {
+            format!("{heading},Load [Wh]\n") + &String::from_iter(ids.iter().map(|id| format!("{id},4\n")))
+        };
+        for (ids, line) in [(&[7, 8, 7, 8][..], 3), (&[7, 7, 7, 7, 8, 8, 8, 8], 6)] {
+            let error = refusal(&file(ids), &layout);
+            let expected = format!("line {line}: the column {heading:?} names several meters (7 and 8)");
+            assert!(error.starts_with(&expected), "{error}");
+        }
+        assert_eq!(hours(&read("a.csv", file(&[7; 4]).as_bytes(), &layout)), [4; 4]);
+    }
+}
+
+#[test]
+fn numbered_months_get_the_format_that_reads_them() {
+    for (file, format) in [
+        (
+            "Month,Year,Consumption (kWh)\n11,2025,31\n12,2025,32\n1,2026,30\n",
+            "%m %Y",
+        ),
+        (
+            "Jahr;Monat;Verbrauch (kWh)\n2025;12;31\n2026;01;32\n2026;02;30\n",
+            "%Y %m",
+        ),
+    ] {
+        let error = refusal(file, "time_zone = 'UTC'");
+        assert!(
+            error.ends_with(&format!("numbered months: use --time-format {format:?}")),
+            "{error}"
+        );
+
+        let found = read(
+            "a.csv",
+            file.as_bytes(),
+            &format!("time_zone = 'UTC'\ntime_format = '{format}'"),
+        );
+        assert_eq!(found.totals(), (93_000, 0));
+    }
+
+    let error = refusal("Month,Consumption (kWh)\n1,30\n2,31\n3,32\n", "");
+    assert!(error.contains("write each with its year"), "{error}");
+    // These rows are hours, although they have a month.
+    let error = refusal("Month,Load (kWh)\n1,30\n1,31\n1,32\n2,30\n2,31\n", "");
+    assert!(!error.contains("numbered months"), "{error}");
+}
+
+#[test]
+fn times_across_the_heading_are_pointed_out() {
+    let file = "entity_id,type,unit,2026-04-06T00:00:00.000Z,2026-04-06T01:00:00.000Z,2026-04-06T02:00:00.000Z\n\
+                sensor.in,grid_consumption,kWh,0.2,,0.4\nsensor.out,grid_return,kWh,0,1.5,0\n";
+    let error = refusal(file, "");
+    assert!(
+        error.starts_with("line 1: the times run across the heading"),
+        "{error}"
+    );
+    assert!(error.contains("transpose"), "{error}");
+}

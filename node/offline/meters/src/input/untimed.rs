@@ -16,7 +16,7 @@ use crate::base::timestamp::ParsedTime;
 use crate::base::zone;
 use crate::heading::Heading;
 use crate::input::csv::{Row, Rows};
-use crate::options::Options;
+use crate::options::{Column, Options, Role};
 use crate::saved::Layout;
 
 /// This many consecutive rows of numbers begin a profile.
@@ -152,6 +152,7 @@ impl Reader<'_> {
         }
 
         let width = if is_split { 1 } else { widest.max(names.len()) };
+        let mut names = Vec::from_iter((1..=width).map(|number| format!("column {number}")));
         if let Some(heading) = &mut heading {
             if first_index.is_some() {
                 // R gives the index no cell in the heading.
@@ -161,6 +162,7 @@ impl Reader<'_> {
                 heading.cells[0].clear();
             }
             heading.cells.resize(width, String::new());
+            names.clone_from(&heading.cells);
             heading.cells.extend(["start", "end"].map(str::to_owned));
         }
 
@@ -175,6 +177,7 @@ impl Reader<'_> {
             first_index,
             width,
             is_split,
+            meter: MeterColumn::find(&names, &self.layout.options),
             count: 0,
         }))
     }
@@ -284,6 +287,52 @@ fn split_number(row: &Row) -> Option<String> {
     (is_filled(fraction) && !number.contains('.') && is_number(&number)).then_some(number)
 }
 
+/// The column of a profile that says whose each row is.
+struct MeterColumn {
+    place: usize,
+    name: String,
+    first_id: Option<String>,
+}
+
+impl MeterColumn {
+    fn find(names: &[String], options: &Options) -> Option<Self> {
+        let is_stated = |name: &String| matches!(options.column(name), Some(Column::Role(Role::Meter)));
+        let is_named = |name: &String| {
+            let heading = Heading::read(name);
+            options.column(name).is_none()
+                && heading.unit().is_none()
+                && (heading.is_meter() || heading.is_meter_id())
+        };
+
+        let stated = names.iter().position(is_stated);
+        let place = stated.or_else(|| names.iter().position(is_named))?;
+        Some(Self {
+            place,
+            name: names[place].trim().to_owned(),
+            first_id: None,
+        })
+    }
+
+    /// Refuses a second meter. Each row takes the next step, so the meters would take turns and never coincide.
+    fn check(&mut self, row: &Row) -> Result<(), Error> {
+        let Some(id) = row.cells.get(self.place).filter(|cell| is_filled(cell)) else {
+            return Ok(());
+        };
+        let id = id.trim();
+        let first = self.first_id.get_or_insert_with(|| id.to_owned());
+        if first == id {
+            return Ok(());
+        }
+
+        let message = format!(
+            "the column {:?} names several meters ({first} and {id}), but without times, each row is the step after the one above. \
+             Give each meter a column or a file of its own, or add a column of times",
+            self.name
+        );
+        Err(Error::broken(row.line, message))
+    }
+}
+
 /// Consecutive rows of numbers, each a step after the one before.
 struct Profile {
     start: ZonedDateTime,
@@ -299,6 +348,7 @@ struct Profile {
     width: usize,
     /// Whether it has one column, whose decimal commas the CSV parser takes for separators.
     is_split: bool,
+    meter: Option<MeterColumn>,
     count: i64,
 }
 
@@ -306,6 +356,9 @@ impl Profile {
     fn add_times(&mut self, row: &mut Row) -> Result<(), Error> {
         if row.line < self.first_line || !has_only_numbers(row) {
             return Ok(());
+        }
+        if let Some(meter) = &mut self.meter {
+            meter.check(row)?;
         }
         self.check_place(row)?;
 

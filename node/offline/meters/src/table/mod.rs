@@ -13,6 +13,7 @@ pub(crate) mod row;
 mod sheet_meters;
 mod stamp;
 mod survey;
+mod unread_shapes;
 
 use std::ops::Range;
 
@@ -88,6 +89,8 @@ struct Reader<'a, 'b, 'c> {
     deferred: Option<Error>,
     /// Why rows began no table. It is the answer if there is no better one.
     hint: Option<Error>,
+    /// What would read a table whose times are in an unusual place. It is the answer if no table is found.
+    unread_shape: Option<Error>,
     /// A question about a table of days. It matters only if no table has shorter intervals.
     daily_question: Option<Error>,
     /// The first of this sheet's rows that have numbers and belong to no table, and how many of them have a time of day.
@@ -134,6 +137,7 @@ pub(crate) fn read(
         outside: (0, 0),
         deferred: None,
         hint: None,
+        unread_shape: None,
         daily_question: None,
         strays: None,
         untimed: None,
@@ -228,6 +232,9 @@ impl Reader<'_, '_, '_> {
         })?;
         if let Some(below) = &below {
             stamp = broken_times::stamp_below(row, below, rows)?.or(stamp);
+            if is_near_top && self.found == 0 && self.unread_shape.is_none() {
+                self.unread_shape = self.recognise_shape(row, below);
+            }
         }
         if let Some(below) = below.filter(|_| is_near_top && stamp.is_none())
             && self.begin_without_heading(row, &below, rows)?
@@ -278,6 +285,13 @@ impl Reader<'_, '_, '_> {
         self.above.push(row.clone());
         self.last = None;
         Ok(())
+    }
+
+    fn recognise_shape(&self, row: &Row, below: &Row) -> Option<Error> {
+        if !untimed::has_only_numbers(row) {
+            return unread_shapes::times_across(row, below);
+        }
+        unread_shapes::numbered_months(self.above.last()?, row, below, self.given.syntax)
     }
 
     /// Begins a table at `row` if that has values and the options replace a heading. Otherwise notes why no table begins here.
@@ -493,7 +507,8 @@ impl Reader<'_, '_, '_> {
                 }
                 _ => None,
             };
-            return Err(self.deferred.or(self.hint).or(untimed).unwrap_or(Error::NoTable));
+            let reason = self.deferred.or(self.unread_shape).or(self.hint).or(untimed);
+            return Err(reason.unwrap_or(Error::NoTable));
         }
         if let Some(name) = self.missing.first() {
             // Its values would be missing unnoticed.
