@@ -176,7 +176,7 @@ impl Study {
                 .iter()
                 .enumerate()
                 .map(|(member, account)| Indicators {
-                    used: account.used + car_use(member).max(0),
+                    used: account.used + details.flexible_use_of(member) + car_use(member).max(0),
                     made: account.made,
                     // What a car or a battery delivers of its initial charge is nobody's production.
                     uncovered: covered.remainders[member][0] - car_use(member).min(0)

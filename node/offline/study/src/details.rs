@@ -14,8 +14,10 @@ pub(crate) const CHARTED: usize = 12;
 #[derive(Debug, Default)]
 pub(crate) struct Details {
     pub(crate) coverage: Coverage,
-    /// By member, if there are batteries: the watt-hours that its cars and flexible loads charged, less what they fed back.
+    /// By member, if there are batteries: the watt-hours that its cars charged, less what they fed back.
     pub(crate) car_use: Vec<i64>,
+    /// By member, if there are batteries: the watt-hours that its flexible loads drew.
+    pub(crate) flexible_use: Vec<i64>,
     /// By member, if there are batteries: the watt-hours in its cars and flexible loads at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
     /// By member, if there are batteries: the watt-hours that its stationary ones delivered from their initial charge.
@@ -50,6 +52,11 @@ impl Details {
         let [_, unused] = self.coverage.remainders[member];
         let [_, curtailed] = self.cut(member);
         self.coverage.supplied[member] + unused + curtailed > 0
+    }
+
+    /// Returns the watt-hours that a member's flexible loads drew.
+    pub(crate) fn flexible_use_of(&self, member: usize) -> i64 {
+        self.flexible_use.get(member).copied().unwrap_or(0)
     }
 
     /// Returns a member's unserved and curtailed watt-hours.

@@ -90,19 +90,101 @@ fn a_table_in_memory_gives_the_same_bills() {
 }
 
 #[test]
-fn behind_a_line_a_load_is_postponed_until_its_store_is_empty() {
+fn behind_a_line_a_load_is_postponed_unless_it_runs_as_metered() {
     let line = "[[line]]\nname = 'root'\nimport = '400 W'\n";
     let (study, _folder) =
-        folder::study(&terms("'on-arrival'", line), &[("m.csv", &values(&PUMP))]).expect("it runs");
+        folder::study(&terms("'own-use'", line), &[("m.csv", &values(&PUMP))]).expect("it runs");
 
-    // The line carries only the house, and the roof refills the store.
+    // The line carries only the house, so the baseline's pump runs only in the roof's two quarter-hours.
+    assert_eq!(whole(&study, "quarters", "stored_wh")[..8], [1_000; 8]);
+    assert_eq!(whole(&study, "variants", "shifted_wh")[0], 0);
+    let unserved = whole(&study, "variants", "unserved_wh");
+    assert_eq!(unserved[0], 6 * 400);
+    assert!(unserved[1] < unserved[0], "{unserved:?}");
+}
+
+#[test]
+fn a_score_counts_a_load_when_it_is_drawn() {
+    // The sun shines in the second hour, and the pump was metered in the first.
+    let hours = |first, second| [[first; 4], [second; 4]].concat();
+    let values = meters(&[
+        ("house", &[(100, 0); 8]),
+        ("roof", &hours((0, 0), (0, 1_000))),
+        ("pump", &hours((200, 0), (0, 0))),
+    ]);
+    let text = community(&["house", "roof"], "buy = '30 ct'\nsell = '8 ct'")
+        + TANK
+        + "control = 'community'\n[[ppa]]\nseller = 'roof'\nbuyer = 'house'\nprice = '15 ct'\n\
+           [[variant]]\nname = 'metered'\nbattery = [{ name = 'tank', control = 'on-arrival' }]";
+    let (study, _folder) = folder::study(&text, &[("m.csv", &values)]).expect("it runs");
+
     assert_eq!(
-        whole(&study, "quarters", "stored_wh")[8..],
-        [600, 200, 0, 600, 1_000, 600, 200, 0]
+        column(&study, "variants", "matching_hourly")[1..],
+        ["0.750000", "0.250000"]
     );
-    assert_eq!(whole(&study, "variants", "unserved_wh"), [400; 2]);
-    // The store ends empty, and only the roof's two quarter-hours made up for postponed energy.
-    assert_eq!(whole(&study, "variants", "shifted_wh"), [1_000; 2]);
+    assert_eq!(whole(&study, "variants", "used_wh"), [800; 3]);
+}
+
+/// Two houses whose pumps were metered before the sun shines for two quarter-hours. Feeding in earns least in the first of those.
+fn halves(members: &str, rest: &str) -> Study {
+    let idle = [(0, 0); 3];
+    let values = meters(&[
+        ("roof", &[(0, 0), (0, 1_000), (0, 1_000)]),
+        ("farm", &idle),
+        ("cottage", &idle),
+        ("shop", &[(0, 0), (1_000, 0), (0, 0)]),
+        ("farm pump", &[(800, 0), (0, 0), (0, 0)]),
+        ("cottage pump", &[(100, 0), (0, 0), (0, 0)]),
+    ]);
+    let text = format!(
+        "name = 't'\ntime_zone = 'UTC'\nfiles = [{{ path = 'm.csv' }}]\n\
+         member = [{{ name = 'roof' }}, {{ name = 'shop' }}, {{ name = 'farm', {members} }}, {{ name = 'cottage', {members} }}]\n\
+         [[tariff]]\nname = 't'\nbuy = '30 ct'\nsell = '8 ct'\nat = [{{ from = '10:15', until = '10:30', sell = '5 ct' }}]\n\
+         [[ppa]]\nname = 'farm'\nseller = 'roof'\nbuyer = 'farm'\nprice = '15 ct'\nshare = '50 %'\n\
+         [[ppa]]\nseller = 'roof'\nbuyer = 'cottage'\nprice = '15 ct'\nshare = '50 %'\n\
+         [[battery]]\nname = 'tank'\nmembers = ['farm', 'cottage']\nserves = '{{member}} pump'\ncapacity = '1 kWh'\npower = '4 kW'\n\
+         control = 'community'\n{rest}"
+    );
+    folder::study(&text, &[("m.csv", &values)]).expect("it runs").0
+}
+
+#[test]
+fn each_buyer_is_planned_for_its_own_share_in_each_variant() {
+    let study = halves("tariff = 't'", "[sweep]\n'ppa.farm.share' = ['50 %', '40 %']");
+
+    assert_eq!(
+        whole(&study, "quarters", "charged_wh")[3..],
+        [0, 600, 300, 0, 500, 400]
+    );
+    assert_eq!(column(&study, "variants", "battery_gap"), [""; 3]);
+}
+
+#[test]
+fn sharing_among_other_members_is_a_rival_of_the_buyers() {
+    let study = halves("participation = '0 %'", SHARING);
+
+    // The shop gets all of the first sunny quarter-hour that the farm can do without.
+    assert_eq!(whole(&study, "quarters", "charged_wh")[5], 600);
+    assert_eq!(whole(&study, "variants", "from_grid_wh")[1], 300);
+}
+
+#[test]
+fn a_sellers_battery_serves_each_buyer_only_up_to_its_agreement() {
+    let values = meters(&[
+        ("roof", &[(0, 2_000), (0, 0), (0, 0)]),
+        ("farm", &[(0, 0), (900, 0), (0, 0)]),
+        ("shop", &[(0, 0), (0, 0), (400, 0)]),
+    ]);
+    let text = community(&["roof", "farm", "shop"], "buy = '30 ct'\nsell = '8 ct'")
+        + "[[ppa]]\nseller = 'roof'\nbuyer = 'farm'\nprice = '15 ct'\nat_most = '300 Wh'\n\
+           [[ppa]]\nseller = 'roof'\nbuyer = 'shop'\nprice = '15 ct'\n\
+           [[battery]]\nname = 'b'\nmembers = ['roof']\ncapacity = '2 kWh'\npower = '8 kW'\nefficiency = '80 %'\ncontrol = 'community'";
+    let (study, _folder) = folder::study(&text, &[("m.csv", &values)]).expect("it runs");
+
+    assert_eq!(
+        column(&study, "quarters", "discharged_wh")[3..],
+        ["0", "300", "400"]
+    );
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 #![allow(unreachable_pub, reason = "a test is no API")]
 
+mod as_metered;
 mod auction;
 mod batteries;
 mod certified;

@@ -2,8 +2,11 @@
 
 use super::error::Error;
 use super::model::Battery;
-use super::plan::{Fleet, bill_levels};
+use super::plan::{Fleet, Level, bill_levels};
 use super::prices::{Prices, check_net, check_steps};
+
+/// A piece has 8 bits for its level.
+const MAX_LEVELS: usize = 256;
 
 /// Stores any surplus and covers any need, as far as possible. A car also charges what its next departures need, as late as it can.
 pub fn own_use(battery: &Battery, net: &[i64]) -> Result<Vec<i32>, Error> {
@@ -29,6 +32,38 @@ pub fn own_bill(battery: &Battery, net: &[i64], prices: Prices<'_>) -> Result<Ve
     let fleet = Fleet { battery, count: 1 };
     let plan = fleet.plan(net, false, |step| {
         bill_levels(prices.buy[step], prices.sell[step])
+    });
+    Ok(fleet.schedule(&plan, 0))
+}
+
+/// Like [`own_bill`], for prices that depend on the level of the net load. `levels` is given a step and an empty list, and must add
+/// at least one level, in ascending order.
+pub fn at_levels(
+    battery: &Battery,
+    net: &[i64],
+    levels: &mut dyn FnMut(usize, &mut Vec<Level>),
+) -> Result<Vec<i32>, Error> {
+    check_net(net)?;
+    let fleet = Fleet { battery, count: 1 };
+    let rise_at_power = fleet.rise_at_power();
+    let mut list = Vec::new();
+    let mut starts = [0; MAX_LEVELS];
+
+    let plan = fleet.solve(net.len(), false, |step, pieces| {
+        list.clear();
+        levels(step, &mut list);
+        // Without some of the levels between, the prices are coarser, but both ends keep theirs.
+        while list.len() > MAX_LEVELS {
+            list.remove(list.len() / 2);
+        }
+        fleet.offer(
+            step,
+            net[step],
+            &list,
+            rise_at_power,
+            &mut starts[..list.len()],
+            pieces,
+        );
     });
     Ok(fleet.schedule(&plan, 0))
 }

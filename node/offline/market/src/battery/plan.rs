@@ -10,10 +10,12 @@ use super::model::{Battery, ONE, Status};
 use super::pieces::{Piece, Pieces};
 
 /// A price that holds from a net load upwards, until the next level. The first level has no lower end.
-#[derive(Clone, Copy)]
-pub(super) struct Level {
-    pub(super) from: i64,
-    pub(super) price: i64,
+#[derive(Clone, Copy, Debug)]
+pub struct Level {
+    /// In Wh.
+    pub from: i64,
+    /// In millionths per kWh.
+    pub price: i64,
 }
 
 /// Identical batteries, planned as a single large one.
@@ -51,50 +53,77 @@ impl Fleet<'_> {
         with_values: bool,
         levels: impl Fn(usize) -> [Level; N],
     ) -> Plan {
+        let rise_at_power = self.rise_at_power();
+        self.solve(net.len(), with_values, |step, pieces| {
+            self.offer(step, net[step], &levels(step), rise_at_power, &mut [0; N], pieces);
+        })
+    }
+
+    /// The rise of the state in a step at full power.
+    pub(super) fn rise_at_power(self) -> i64 {
+        let battery = self.battery;
+        battery
+            .change(battery.power * self.count)
+            .min(battery.max_rise * self.count)
+    }
+
+    /// Inserts the pieces of one step. `starts` is a buffer as long as `levels`.
+    // Inlined, a constant number of levels unrolls the loops.
+    #[inline(always)]
+    pub(super) fn offer(
+        self,
+        step: usize,
+        net: i64,
+        levels: &[Level],
+        rise_at_power: i64,
+        starts: &mut [i64],
+        pieces: &mut Pieces,
+    ) {
         let battery = self.battery;
         let fall = battery.max_fall * self.count;
         let rise = battery.max_rise * self.count;
         let power = battery.power * self.count;
-        let rise_at_power = battery.change(power).min(rise);
 
-        self.solve(net.len(), with_values, |step, pieces| {
-            let levels = levels(step);
-            // Level k covers the changes of state from starts[k] to end(k).
-            let mut starts = [-fall; N];
-            for k in 1..N {
-                starts[k] = match levels[k].from - net[step] {
-                    energy if energy <= -power => -fall,
-                    energy if energy >= power => rise_at_power,
-                    energy => battery.change(energy).max(-fall).min(rise),
-                };
+        // Level k covers the changes of state from starts[k] to end(k).
+        starts[0] = -fall;
+        for k in 1..levels.len() {
+            starts[k] = match levels[k].from - net {
+                energy if energy <= -power => -fall,
+                energy if energy >= power => rise_at_power,
+                energy => battery.change(energy).max(-fall).min(rise),
+            };
+        }
+        let end = |k: usize| if k + 1 < levels.len() { starts[k + 1] } else { rise };
+        let mut highest = i128::MIN;
+        let mut lowest = i128::MAX;
+        for (k, level) in levels.iter().enumerate() {
+            let length = end(k) - starts[k].max(0);
+            if length > 0 {
+                highest = highest.max(self.charge_slope(level.price));
+                lowest = lowest.min(highest);
+                pieces.insert(Piece::new(highest, true, step, k, length));
             }
-            let end = |k: usize| if k + 1 < N { starts[k + 1] } else { rise };
-            let mut highest = i128::MIN;
-            let mut lowest = i128::MAX;
-            for (k, level) in levels.iter().enumerate() {
-                let length = end(k) - starts[k].max(0);
-                if length > 0 {
-                    highest = highest.max(self.charge_slope(level.price));
-                    lowest = lowest.min(highest);
-                    pieces.insert(Piece::new(highest, true, step, k, length));
-                }
-            }
+        }
 
-            if fall == 0 {
-                return;
+        if fall == 0 {
+            return;
+        }
+        for (k, level) in levels.iter().enumerate().rev() {
+            let length = end(k).min(0) - starts[k];
+            if length > 0 {
+                lowest = lowest.min(self.discharge_slope(level.price));
+                pieces.insert(Piece::new(lowest, false, step, k, length));
             }
-            for (k, level) in levels.iter().enumerate().rev() {
-                let length = end(k).min(0) - starts[k];
-                if length > 0 {
-                    lowest = lowest.min(self.discharge_slope(level.price));
-                    pieces.insert(Piece::new(lowest, false, step, k, length));
-                }
-            }
-        })
+        }
     }
 
     /// Finds the cheapest plan. In each step plugged in, `offer` inserts pieces that span full discharge to full charge.
-    pub(super) fn solve(self, steps: usize, with_values: bool, offer: impl Fn(usize, &mut Pieces)) -> Plan {
+    pub(super) fn solve(
+        self,
+        steps: usize,
+        with_values: bool,
+        mut offer: impl FnMut(usize, &mut Pieces),
+    ) -> Plan {
         let Self { battery, count } = self;
         let fall = battery.max_fall * count;
         let rise = battery.max_rise * count;

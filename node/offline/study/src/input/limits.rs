@@ -23,7 +23,7 @@ pub(crate) const SERIES: usize = 100;
 /// Batteries × quarter-hours of one variant: 8 bytes each.
 const BATTERY_STEPS: u64 = 100_000_000;
 /// Different batteries that the community controls × quarter-hours: 32 bytes and about 8 µs each.
-const JOINT_BATTERY_STEPS: u64 = 4_000_000;
+pub(crate) const JOINT_BATTERY_STEPS: u64 = 4_000_000;
 /// The `[[line]]` blocks of one variant.
 pub(crate) const LINES: usize = 2_000;
 /// The lines of all variants × quarter-hours, the rows of the `line_quarters` table: 8 bytes each.

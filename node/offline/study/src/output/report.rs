@@ -133,7 +133,7 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
             });
         Ok(json!({
             "variant": index, "over_time": over_time, "fairness": fairness(&details.members),
-            "flows": flows(variant, outcome), "days": time_series(by_day, false), "day": time_series(by_time, true),
+            "flows": flows(variant, outcome, details), "days": time_series(by_day, false), "day": time_series(by_time, true),
             "members": members.collect::<Vec<_>>(),
             "lines": details.lines.as_ref().map(|lines| report_lines::data(lines, &times, &mut periods)),
         }))
@@ -229,10 +229,12 @@ fn time_series(sums: BTreeMap<String, [i64; 6]>, mean: bool) -> TimeSeries {
 }
 
 /// Returns the flow diagram: the members with the most energy individually, the rest as one node.
-fn flows(variant: &Variant, outcome: &Outcome) -> Value {
+fn flows(variant: &Variant, outcome: &Outcome, details: &Details) -> Value {
     let members = &variant.community.member;
     let mut largest: Vec<usize> = (0..members.len()).collect();
-    let moved = |index: usize| outcome.accounts[index].used + outcome.accounts[index].made;
+    let moved = |index: usize| {
+        outcome.accounts[index].used + details.flexible_use_of(index) + outcome.accounts[index].made
+    };
     largest.sort_by_key(|index| std::cmp::Reverse(moved(*index)));
     let others = members.len().saturating_sub(FLOW_MEMBERS);
     let mut names = vec!["Grid".to_owned(), "Community".to_owned()];

@@ -15,6 +15,8 @@ use crate::table::Column;
 struct Tally {
     /// Contracted away in this quarter-hour.
     sold: i64,
+    /// What flexible loads drew, or would have drawn but for a cut. The member's account leaves it out.
+    flexible: i64,
     /// In this hour so far.
     hour_used: i64,
     hour_supply: i64,
@@ -49,6 +51,11 @@ impl Matching {
         }
     }
 
+    /// Notes what a flexible load draws in this quarter-hour, before any cut.
+    pub(super) fn add_flexible(&mut self, member: usize, energy: i64) {
+        self.members[member].flexible += energy;
+    }
+
     /// Ends a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position], ends_hour: bool) {
         for (seller, buyer, energy) in self.contracted.drain(..) {
@@ -61,7 +68,7 @@ impl Matching {
             };
         }
         for (tally, member) in self.members.iter_mut().zip(members) {
-            tally.hour_used += member.used;
+            tally.hour_used += member.consumed();
             tally.hour_supply += (member.made - std::mem::take(&mut tally.sold)).max(0);
             if ends_hour {
                 tally.served += tally.hour_used;
@@ -76,6 +83,7 @@ impl Matching {
     /// Adds a later period. Both must consist of whole hours.
     pub(super) fn add(&mut self, later: &Self) {
         for (own, later) in self.members.iter_mut().zip(&later.members) {
+            own.flexible += later.flexible;
             own.served += later.served;
             own.supply += later.supply;
             own.matched += later.matched;
@@ -84,18 +92,20 @@ impl Matching {
 
     /// Adds the scores to the results.
     pub(super) fn report(&self, accounts: &[Account], details: &mut Details) {
-        let members = || self.members.iter().zip(accounts);
-        let hourly: Vec<i64> = members().map(|(tally, _)| tally.matched).collect();
-        let period: Vec<i64> = members()
-            .map(|(tally, _)| tally.supply.min(tally.served))
-            .collect();
-        let used = accounts.iter().map(|account| account.used).sum();
+        let tallies = || self.members.iter();
+        let hourly = Vec::from_iter(tallies().map(|tally| tally.matched));
+        let period = Vec::from_iter(tallies().map(|tally| tally.supply.min(tally.served)));
+        let used = Vec::from_iter(
+            tallies()
+                .zip(accounts)
+                .map(|(tally, account)| account.used + tally.flexible),
+        );
         for (name, matched) in [("matching_hourly", hourly), ("matching_period", period)] {
-            let total = ratio(matched.iter().sum(), used);
+            let total = ratio(matched.iter().sum(), used.iter().sum());
             let scores = matched
                 .iter()
-                .zip(accounts)
-                .map(|(matched, account)| ratio(*matched, account.used));
+                .zip(&used)
+                .map(|(matched, used)| ratio(*matched, *used));
             details.members.push((name, Column::Real(scores.collect())));
             details.variant.push((name, Column::Real(vec![total])));
             details.report.insert(name.to_owned(), total.into());

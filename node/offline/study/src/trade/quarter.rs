@@ -65,6 +65,8 @@ pub(crate) struct Position {
     /// As metered, after any scaling, and without what lines cut.
     pub(super) used: i64,
     pub(super) made: i64,
+    /// Drawn by flexible loads, without what lines cut.
+    pub(super) flexible: i64,
     /// Produced or discharged, and not used in the house.
     pub(super) offers: i64,
     /// Used or charged, and not produced in the house.
@@ -91,6 +93,11 @@ pub(crate) struct Position {
 }
 
 impl Position {
+    /// Returns the use with that of flexible loads.
+    pub(super) fn consumed(&self) -> i64 {
+        self.used + self.flexible
+    }
+
     /// Returns the need that agreements leave unmet.
     pub(super) fn unmet(&self) -> i64 {
         (self.needs - self.bought).max(0)

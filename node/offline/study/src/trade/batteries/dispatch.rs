@@ -30,6 +30,8 @@ enum Wish {
     /// `own-use`, as this battery would do it. A car's also aims at the charge that it should end the study with.
     Balance(Battery),
     FullPower,
+    /// A flexible load under `on-arrival`. It refills its store like a car, but the lines can no more shift its demand than any load.
+    AsMetered,
     /// A given schedule.
     Schedule,
     /// A planned schedule, and whatever charge the lines have cost it.
@@ -58,6 +60,7 @@ impl Kind {
             initial: block.initial_charge(),
             wish: match block.control {
                 Control::OwnUse => Wish::Balance(battery(true)?),
+                Control::OnArrival if block.serves.is_some() => Wish::AsMetered,
                 Control::OnArrival => Wish::FullPower,
                 Control::Schedule(_) => Wish::Schedule,
                 Control::OwnBill | Control::Community => Wish::Planned,
@@ -278,7 +281,7 @@ impl Dispatcher {
                 }
                 (Some(wanted), _) => kind.battery.step_from(step, state, wanted),
                 (None, Wish::Balance(battery)) => battery.step_from(step, state, -net),
-                (None, Wish::FullPower) => kind.battery.step_from(step, state, i64::MAX),
+                (None, Wish::FullPower | Wish::AsMetered) => kind.battery.step_from(step, state, i64::MAX),
                 (None, Wish::Schedule) => kind.follow(step, state, planned),
                 (None, Wish::Planned) => kind.make_up(step, state, planned, &mut targets[index]),
             };
@@ -288,7 +291,14 @@ impl Dispatcher {
     }
 
     /// Keeps the wishes within the lines' limits, and enters the results in the table's row `now`.
-    fn apply_limits(&mut self, setup: &Setup, step: usize, epoch: u64, now: &mut [[i32; 2]]) {
+    fn apply_limits(
+        &mut self,
+        setup: &Setup,
+        step: usize,
+        epoch: u64,
+        now: &mut [[i32; 2]],
+        decision: impl Fn(usize, usize) -> Option<i64>,
+    ) {
         let Self {
             solver,
             loads,
@@ -307,8 +317,14 @@ impl Dispatcher {
         if let Some(tree) = &setup.tree {
             solver.step(tree, epoch, loads, batteries, |place| {
                 let unit = setup.order[place];
-                [i64::MIN, i64::MAX]
-                    .map(|wanted| kind(unit).battery.step_from(step, steps[unit][0], wanted).0)
+                let Kind { battery, wish, .. } = kind(unit);
+                let is_decided =
+                    || decision(setup.unlimited.units[unit].member, setup.places[unit].1).is_some();
+                let least = match wish {
+                    Wish::AsMetered if !is_decided() => battery.demand(step),
+                    _ => i64::MIN,
+                };
+                [least, i64::MAX].map(|wanted| battery.step_from(step, steps[unit][0], wanted).0)
             });
         }
         for (index, (result, &[state, wish, mut after])) in now.iter_mut().zip(&*steps).enumerate() {
@@ -355,6 +371,7 @@ impl Plan {
             units: unlimited.units.iter().map(blank).collect(),
             gap: None,
             is_joint: unlimited.is_joint,
+            is_in_turn: unlimited.is_in_turn,
             is_restricted: unlimited.is_restricted,
             fallback: None,
             is_nonconvex: unlimited.is_nonconvex,
@@ -419,7 +436,7 @@ impl Plan {
         for (offset, (epoch, row)) in (first..).zip(rows).enumerate() {
             let (before, now) = table[offset * width..(offset + 2) * width].split_at_mut(width);
             dispatcher.collect_wishes(setup, start + offset, row, before, now, &decision);
-            dispatcher.apply_limits(setup, start + offset, epoch, now);
+            dispatcher.apply_limits(setup, start + offset, epoch, now, &decision);
             if let Some(limited) = &mut self.limited {
                 limited.cuts.set(start + offset, &dispatcher.solver.cuts);
             }
@@ -457,9 +474,11 @@ impl Plan {
         let mut units = self.units.iter().peekable();
         for (index, (member, cut)) in quarter.members.iter_mut().zip(cuts).enumerate() {
             let own = std::iter::from_fn(|| units.next_if(|unit| unit.member == index));
-            // Whatever still charges while load is cut is a car before a trip or a flexible load with an empty store, and is cut first.
+            // Whatever still charges while load is cut is a car before a trip or a flexible load that can't wait. Those are cut first, in that order.
             let charged: i64 = own.map(|unit| i64::from(unit.schedule[step].max(0))).sum();
             let [unserved, curtailed] = split(*cut);
+            let for_cars = charged - member.flexible;
+            member.flexible -= (unserved - for_cars).clamp(0, member.flexible);
             member.used -= (unserved - charged).max(0);
             member.needs -= unserved;
             member.made -= curtailed;

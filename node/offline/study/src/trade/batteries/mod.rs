@@ -10,6 +10,7 @@ pub(super) mod operated;
 mod planning;
 mod reach;
 mod trips;
+mod turns;
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -51,6 +52,8 @@ pub(crate) struct Plan {
     gap: Option<i64>,
     /// Whether any battery has the control `community` in a variant with trading.
     is_joint: bool,
+    /// Whether the owners of such batteries were planned in turn, and not as one customer.
+    is_in_turn: bool,
     /// Whether the terms keep the owner of such a battery from trading freely.
     is_restricted: bool,
     /// The owners' own schedules, to be used if they do better under those terms.
@@ -200,13 +203,20 @@ impl Plan {
             member.needs = net.max(0);
             member.offers = (-net).max(0);
             member.co2 = cost(member.needs, grid_co2);
+            if unit.demand.is_some() {
+                let drawn = i64::from(unit.schedule[step]);
+                member.flexible += drawn;
+                if let Some(matching) = &mut totals.matching {
+                    matching.add_flexible(unit.member, drawn);
+                }
+            }
         }
         self.apply_cuts(quarter);
         if let Some(own_use) = totals.coverage.own_use.last_mut() {
             *own_use = quarter
                 .members
                 .iter()
-                .map(|member| (member.used - member.needs).max(0))
+                .map(|member| (member.consumed() - member.needs).max(0))
                 .sum();
         }
     }
@@ -234,6 +244,7 @@ impl Plan {
         let mut members = Sums::new(count);
         let mut quarters = Sums::new(steps);
         details.car_use = vec![0; count];
+        details.flexible_use = vec![0; count];
         details.car_charge = vec![0; count];
         details.initial_delivery = vec![0; count];
         for unit in &self.units {
@@ -250,7 +261,11 @@ impl Plan {
                 details.shifted[unit.member] += shifted;
             }
             if !blocks[unit.block].is_stationary() {
-                details.car_use[unit.member] += total[0] - total[1];
+                let uses = match unit.demand {
+                    Some(_) => &mut details.flexible_use,
+                    None => &mut details.car_use,
+                };
+                uses[unit.member] += total[0] - total[1];
                 details.car_charge[unit.member] += total[2] - blocks[unit.block].initial_charge();
             } else {
                 details.initial_delivery[unit.member] +=
@@ -295,10 +310,13 @@ impl Plan {
             );
         }
         if self.is_joint && !self.has_lines() {
-            note(
+            note(if self.is_in_turn {
+                "Where owners trade only through agreements, the battery control `community` plans them in turn, each for what it can \
+                 buy and sell; `battery_gap` is then empty"
+            } else {
                 "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
-                  most that better schedules could save that customer, and is empty where the terms of trading allow no such bound",
-            );
+                  most that better schedules could save that customer, and is empty where the terms of trading allow no such bound"
+            });
             let gap = self.gap.map(|gap| gap as f64 / 1e6);
             details.variant.push(("battery_gap", Column::Real(vec![gap])));
         }

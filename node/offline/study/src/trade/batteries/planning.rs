@@ -1,4 +1,4 @@
-//! Plans the schedules of a variant: each member's batteries in turn, and then those that the community controls together.
+//! Plans the schedules of a variant: each member's batteries in turn, and then those that the community controls.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use market::battery::{self, Battery, Error, PooledPrices, Prices};
 use meters::Clock;
 
 use super::reach::Reach;
+use super::turns::{self, Claims, Contract, Store};
 use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
 use crate::input::community::Model;
@@ -302,10 +303,15 @@ impl Planner<'_> {
 
     /// Returns a member's net load with its batteries, except those that the community controls.
     fn fixed_load(&self, member: usize, units: &[Unit]) -> Vec<i64> {
+        self.load_with(member, units, |block| !block.serves_community())
+    }
+
+    /// Returns a member's net load with the batteries of some blocks.
+    fn load_with(&self, member: usize, units: &[Unit], counts: fn(&BatteryBlock) -> bool) -> Vec<i64> {
         let mut net = self.net(member);
         let own = units[units.partition_point(|unit| unit.member < member)..].iter();
         for unit in own.take_while(|unit| unit.member == member) {
-            if !self.blocks[unit.block].serves_community() {
+            if counts(&self.blocks[unit.block]) {
                 add(&mut net, &unit.schedule);
             }
         }
@@ -375,7 +381,7 @@ impl Planner<'_> {
     }
 
     /// Improves the schedules of the batteries that the community controls. Those whose owners can trade on the same days are planned
-    /// together, and those whose owners never can keep their schedules.
+    /// together, unless only agreements join them. Those whose owners never can trade keep their schedules.
     fn for_community(&self, reach: &Reach, plan: &mut Plan) -> Result<(), CommunityError> {
         let timeline = &self.table.timeline;
         let days_of = |member: usize| -> Vec<bool> {
@@ -408,6 +414,19 @@ impl Planner<'_> {
         if plan.is_restricted && !reach.has_table {
             plan.fallback = Some(Arc::new(plan.clone()));
         }
+        if let Some(contracts) = &reach.contracts {
+            plan.is_in_turn = true;
+            let units = Vec::from_iter(groups.into_values().flatten());
+            for store in self
+                .in_turn(reach, contracts, &units, &plan.units)
+                .map_err(invalid)?
+            {
+                let block = plan.units[store.unit].block;
+                plan.units[store.unit] = self.unit(block, store.owner, store.schedule)?;
+            }
+            return Ok(());
+        }
+
         let connected = (0..reach.members.len()).filter(|member| days_of(*member).contains(&true));
         let mut all = self
             .customer(connected, &plan.units, Some(reach))
@@ -435,6 +454,43 @@ impl Planner<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Returns new schedules for the `chosen` units, whose owners trade only through agreements.
+    fn in_turn(
+        &self,
+        reach: &Reach,
+        contracts: &[Contract],
+        chosen: &[usize],
+        units: &[Unit],
+    ) -> Result<Vec<Store<'_>>, Error> {
+        let timeline = &self.table.timeline;
+        let members = reach.members.len();
+        let load = |member: usize| self.load_with(member, units, |_| true);
+        let production = |member: usize, epoch: u64| self.production(member, epoch);
+        let mut claims = Claims::new(contracts, members, timeline, load, production);
+
+        let pooled = Vec::from_iter((0..members).filter(|member| reach.members[*member].is_pooled()));
+        claims.add_pool(&pooled, |member| {
+            let steps = load(member).into_iter().zip(timeline.epochs.clone());
+            let part = |(net, epoch)| reach.members[member].pooled_part(net, timeline.day(epoch).date);
+            steps.map(part).collect()
+        });
+
+        let store = |&index: &usize| {
+            let unit = &units[index];
+            Store {
+                unit: index,
+                owner: unit.member,
+                block: &self.blocks[unit.block],
+                battery: self.battery(unit.block, unit.member),
+                schedule: unit.schedule.clone(),
+            }
+        };
+        let mut stores = Vec::from_iter(chosen.iter().map(store));
+        let room = reach.root_limits.map(|limits| self.room(limits, &[], units));
+        turns::plan(&mut stores, contracts, claims, self.table, room)?;
+        Ok(stores)
     }
 
     /// Returns, by step, the least and the most that a `group` of units can charge within the root's limits. The root carries all

@@ -2,6 +2,7 @@
 
 use jiff::civil::Date;
 
+use super::turns::Contract;
 use crate::input::community::period::Period;
 use crate::input::community::{Delivery, Model, SharingKey};
 use crate::input::quantity::WHOLE;
@@ -72,11 +73,13 @@ pub(super) struct Access {
 }
 
 /// All that joint planning needs to know about trading and lines.
-#[derive(PartialEq, Eq)]
+#[derive(PartialEq)]
 pub(super) struct Reach {
     pub(super) members: Vec<Access>,
     /// In merit order.
     pub(super) rivals: Vec<Rival>,
+    /// Present if no owner takes part in sharing or a market, so that the owners are planned in turn.
+    pub(super) contracts: Option<Vec<Contract>>,
     /// Whether any pooled surplus can meet any pooled need.
     is_open: bool,
     /// Trades are made for the batteries' schedules, so these must not depend on the trades.
@@ -136,11 +139,21 @@ impl Reach {
         let mut reach = Self {
             members,
             rivals: Vec::new(),
+            contracts: None,
             is_open,
             root_limits: community.root_limits(),
             has_table: community.trades.is_some(),
         };
-        reach.rivals = reach.find_rivals(community);
+        if reach
+            .members
+            .iter()
+            .any(|member| member.is_owner && member.is_pooled())
+        {
+            reach.rivals = reach.find_rivals(community);
+        } else {
+            let is_owner = Vec::from_iter(reach.members.iter().map(|member| member.is_owner));
+            reach.contracts = Some(Contract::around_owners(community, &is_owner));
+        }
         reach
     }
 
@@ -201,7 +214,27 @@ impl Access {
 
     /// Whether the member can exchange any energy on a day.
     pub(super) fn is_connected(&self, date: Date) -> bool {
-        self.period.contains(date) && (self.pooled != 0 || self.links(date).next().is_some())
+        self.period.contains(date) && (self.is_pooled() || self.links(date).next().is_some())
+    }
+
+    /// Whether the member takes part in sharing or a market.
+    pub(super) fn is_pooled(&self) -> bool {
+        self.pooled != 0
+    }
+
+    /// Returns the millionths of a net load that enter sharing or a market on a day.
+    fn pooled_on(&self, net: i64, date: Date) -> i64 {
+        let is_excluded = net > 0 && self.without_share.iter().any(|period| period.contains(date));
+        if is_excluded || !self.period.contains(date) {
+            0
+        } else {
+            self.pooled
+        }
+    }
+
+    /// Returns the part of a net load that enters sharing or a market on a day.
+    pub(super) fn pooled_part(&self, net: i64, date: Date) -> i64 {
+        up_to(net, self.pooled_on(net, date), WHOLE)
     }
 
     /// Returns the part of the member's net load that counts for the joint plan. `production` gives any member's in that quarter-hour.
@@ -209,8 +242,7 @@ impl Access {
         if !self.is_connected(date) {
             return 0;
         }
-        let is_excluded = net > 0 && self.without_share.iter().any(|period| period.contains(date));
-        let pooled = if is_excluded { 0 } else { self.pooled };
+        let pooled = self.pooled_on(net, date);
         if self.is_owner || pooled == WHOLE {
             return net;
         }

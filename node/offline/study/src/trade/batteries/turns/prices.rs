@@ -1,0 +1,231 @@
+//! What a further kWh at one owner's meter costs all members together, at each level of the owner's net load.
+
+use market::battery::{Level, MAX_NET_WH};
+
+use super::claims::{Claims, Deal};
+use super::contracts::Kind;
+use crate::input::tariff::{PriceTable, Prices};
+
+/// The number of parts into which a jump in price is spread.
+const PARTS: i64 = 8;
+/// No net load gets this far, and sums with it can't overflow.
+const UNREACHABLE_WH: i64 = 4 * MAX_NET_WH;
+
+/// The supplier's prices for the members that have agreements.
+pub(super) struct Tariffs<'a> {
+    table: &'a PriceTable,
+    /// By tariff and step. Tariffs that none of them has are empty.
+    prices: Vec<Vec<Prices>>,
+}
+
+impl<'a> Tariffs<'a> {
+    pub(super) fn new(table: &'a PriceTable, claims: &Claims) -> Self {
+        let mut prices = vec![Vec::new(); table.tariffs.len()];
+        for (party, &tariff) in claims.parties.iter().zip(&table.tariff_of) {
+            if !party.load.is_empty() && prices[tariff].is_empty() {
+                let epochs = table.timeline.epochs.clone();
+                prices[tariff] = epochs.map(|epoch| table.of_tariff(tariff, epoch)).collect();
+            }
+        }
+        Self { table, prices }
+    }
+
+    fn of(&self, member: usize, step: usize) -> &Prices {
+        &self.prices[self.table.tariff_of[member]][step]
+    }
+
+    fn charges(&self, deal: &Deal, step: usize) -> i64 {
+        let epoch = self.table.timeline.epochs.start + step as u64;
+        let usual_fee = self.of(deal.contract.buyer, step).within;
+        deal.contract.charges(self.table, epoch, usual_fee)
+    }
+
+    /// Returns the largest price, without its sign.
+    pub(super) fn dearest(&self) -> i64 {
+        let all = self.prices.iter().flatten();
+        all.fold(0, |most, prices| {
+            most.max(prices.buy.abs()).max(prices.sell.abs())
+        })
+    }
+}
+
+/// A root line whose limits the batteries could exceed.
+pub(super) struct Root {
+    /// By step: the least and the most by which the members' load can change.
+    pub(super) room: Vec<[i64; 2]>,
+    /// What all batteries can move in a step.
+    pub(super) reach_wh: i64,
+    pub(super) lost_load_price: i64,
+}
+
+impl Root {
+    pub(super) fn is_in_reach(&self, step: usize) -> bool {
+        let [least, most] = self.room[step];
+        least > -2 * self.reach_wh || most < 2 * self.reach_wh
+    }
+}
+
+/// From this net load upwards, the price is higher by `rise`.
+#[derive(Clone, Copy)]
+struct Jump {
+    at_wh: i64,
+    rise: i64,
+}
+
+/// The prices of one turn. The owner's own claims must have been withdrawn.
+pub(super) struct TurnPrices<'a> {
+    pub(super) claims: &'a Claims<'a>,
+    pub(super) tariffs: &'a Tariffs<'a>,
+    pub(super) root: Option<&'a Root>,
+    pub(super) owner: usize,
+    /// What the owner's batteries can move in a step, if it has several; otherwise 0.
+    pub(super) shared_reach_wh: i64,
+    /// How often the band is halved over which jumps that depend on other batteries are spread. Without it, prices are exact.
+    pub(super) band: Option<u32>,
+}
+
+impl TurnPrices<'_> {
+    /// Returns a function that lists a step's levels.
+    pub(super) fn levels(&self) -> impl FnMut(usize, &mut Vec<Level>) {
+        let mut jumps = Vec::new();
+        let mut taken = vec![0; self.claims.parties.len()];
+        move |step, levels| {
+            let root = self.root.filter(|root| root.is_in_reach(step));
+            let band = self.band.filter(|_| root.is_some() || self.has_rivals(step));
+            let parts = if band.is_some() { PARTS } else { 1 };
+
+            // The spread prices are the mean of exact ones, with whatever is contested a little larger or smaller in each.
+            jumps.clear();
+            for part in 0..parts {
+                let vary =
+                    |amount: i64| band.map_or(0, |band| amount * (2 * part + 1 - PARTS) / (PARTS << band));
+                let first = jumps.len();
+                self.add_jumps(step, vary, &mut taken, &mut jumps);
+                for jump in &mut jumps[first..] {
+                    jump.at_wh += vary(self.shared_reach_wh);
+                }
+                if let Some(root) = root {
+                    self.add_limits(step, root, vary(root.reach_wh), first, &mut jumps);
+                }
+            }
+            jumps.sort_unstable_by_key(|jump| jump.at_wh);
+
+            // Surplus beyond the export limit earns nothing.
+            let lowest = if root.is_some() {
+                0
+            } else {
+                self.tariffs.of(self.owner, step).sell
+            };
+            levels.push(Level {
+                from: -UNREACHABLE_WH,
+                price: lowest,
+            });
+            let mut sum = lowest * parts;
+            for same in jumps.chunk_by(|one, next| one.at_wh == next.at_wh) {
+                sum += same.iter().map(|jump| jump.rise).sum::<i64>();
+                levels.push(Level {
+                    from: same[0].at_wh,
+                    price: sum / parts,
+                });
+            }
+        }
+    }
+
+    fn purchases(&self) -> impl Iterator<Item = &Deal<'_>> {
+        let indexes = self.claims.parties[self.owner].purchases.iter();
+        indexes.map(|index| &self.claims.deals[*index])
+    }
+
+    fn has_rivals(&self, step: usize) -> bool {
+        let is_contested = |deal: &Deal| self.claims.parties[deal.contract.seller].is_contested(step);
+        self.shared_reach_wh > 0 || self.purchases().any(is_contested)
+    }
+
+    /// Adds the jumps from the owner's `sell` to its `buy`. `taken` is a buffer of zeros, by seller.
+    fn add_jumps(&self, step: usize, vary: impl Fn(i64) -> i64, taken: &mut [i64], jumps: &mut Vec<Jump>) {
+        let own = self.tariffs.of(self.owner, step);
+        let mut jump = |at_wh: i64, rise: i64| {
+            if rise != 0 {
+                jumps.push(Jump { at_wh, rise });
+            }
+        };
+
+        // A surplus goes to the owner's buyers first, and saves what they would have paid.
+        let mut sold = 0;
+        let mut sell = |energy: i64, worth: i64| {
+            if energy > 0 {
+                jump(-sold, own.sell - worth);
+                sold += energy;
+                jump(-sold, worth - own.sell);
+            }
+        };
+        for index in &self.claims.parties[self.owner].sales {
+            let deal = &self.claims.deals[*index];
+            if deal.contract.kind == Kind::Firm {
+                sell(deal.caps[step].into(), own.buy);
+                continue;
+            }
+            let buyer = self.tariffs.of(deal.contract.buyer, step);
+            let charges = self.tariffs.charges(deal, step);
+            sell(deal.claims[step].into(), buyer.buy - charges);
+            if deal.contract.kind != Kind::Matched {
+                sell((deal.caps[step] - deal.claims[step]).into(), buyer.sell - charges);
+            }
+        }
+
+        // A need is met by the owner's sellers first, and costs what that energy would have earned.
+        let mut bought = 0;
+        let mut last_cost = own.sell;
+        for deal in self.purchases() {
+            let seller = deal.contract.seller;
+            let party = &self.claims.parties[seller];
+            let mut surplus = party.surplus(step);
+            if party.is_contested(step) && !deal.contract.kind.reserves() {
+                surplus += vary(surplus);
+            }
+            let energy = if deal.contract.kind.reserves() {
+                self.claims.available(deal, step, surplus)
+            } else {
+                let energy = self.claims.available(deal, step, surplus - taken[seller]);
+                taken[seller] += energy;
+                energy
+            };
+            if energy == 0 {
+                continue;
+            }
+
+            let cost = match deal.contract.kind {
+                Kind::Matched => self.tariffs.of(seller, step).sell + self.tariffs.charges(deal, step),
+                Kind::Firm | Kind::AsProduced | Kind::Remainder => own.sell,
+            };
+            jump(bought, cost - last_cost);
+            bought += energy;
+            last_cost = cost;
+        }
+        jump(bought, own.buy - last_cost);
+
+        for deal in self.purchases() {
+            taken[deal.contract.seller] = 0;
+        }
+    }
+
+    /// Confines the jumps from the `first` on to the net loads that the root carries, and adds those at its limits.
+    fn add_limits(&self, step: usize, root: &Root, shift_wh: i64, first: usize, jumps: &mut Vec<Jump>) {
+        let own = self.tariffs.of(self.owner, step);
+        let load = self.claims.parties[self.owner].load[step];
+        let [low, high] =
+            root.room[step].map(|room| load + shift_wh + room.clamp(-UNREACHABLE_WH, UNREACHABLE_WH));
+
+        for jump in &mut jumps[first..] {
+            jump.at_wh = jump.at_wh.clamp(low, high);
+        }
+        jumps.push(Jump {
+            at_wh: low,
+            rise: own.sell,
+        });
+        jumps.push(Jump {
+            at_wh: high,
+            rise: root.lost_load_price - own.buy,
+        });
+    }
+}
