@@ -74,7 +74,6 @@ pub mod reader_token;
 mod request;
 mod response;
 mod retry;
-mod seal_plan;
 mod signing;
 mod simulator;
 mod stages;

@@ -55,7 +55,6 @@ pub(crate) mod peer_protocol;
 mod peer_service;
 mod read_barrier;
 mod resealer;
-mod seal_pacing;
 pub(crate) mod seal_waves;
 mod timestamp;
 mod visible_index;

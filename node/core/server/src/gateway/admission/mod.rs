@@ -5,6 +5,7 @@
 
 pub(super) mod archive_budget;
 pub(super) mod resource_guard;
+mod seal_pacing;
 
 use ledger::base::canonical::Canonical as _;
 use ledger::{Envelope, Ledger, Outcome, PublicKey, Refusal};

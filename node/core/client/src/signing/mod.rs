@@ -5,6 +5,8 @@
 //! All attempts of a call have the same nonce and `not_after`, which comes from this machine's clock. The ledger forgets a nonce after
 //! its `not_after`, so a node that could talk the client into a second one could have the action executed twice.
 
+mod seal_plan;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -18,9 +20,9 @@ use protocol::signable::{SentId, Signable, Write};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+use self::seal_plan::{SealPlan, Sealed};
 use crate::attempt::{Attempt, CallState, Effect, Reply};
 use crate::reader_token;
-use crate::seal_plan::{SealPlan, Sealed};
 use crate::{ApiRequest, Client, Error, RawResponse, environment};
 
 /// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's time.

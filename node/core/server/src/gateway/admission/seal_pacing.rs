@@ -8,7 +8,7 @@ use std::time::Duration;
 use ledger::Action;
 use tokio::time::Instant;
 
-use super::{Deadlines, Gateway};
+use crate::gateway::{Deadlines, Gateway};
 use crate::runtime::status;
 
 /// The number of uncertified seals at which sealing the next epoch waits.
@@ -18,14 +18,14 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Gateway {
     /// Waits for earlier certificates if the action seals an epoch.
-    pub(super) async fn pace_sealing(&self, action: &Action, until: Deadlines) {
+    pub(in crate::gateway) async fn pace_sealing(&self, action: &Action, until: Deadlines) {
         if matches!(action, Action::SealEpoch { .. } | Action::SealEpochs { .. }) {
             self.await_certificates(until).await;
         }
     }
 
     /// Waits until few seals lack their certificates, for at most half of the request's time.
-    pub(super) async fn await_certificates(&self, until: Deadlines) {
+    pub(in crate::gateway) async fn await_certificates(&self, until: Deadlines) {
         let now = Instant::now();
         let deadline = now + PATIENCE.min(until.first.saturating_duration_since(now) / 2);
         loop {

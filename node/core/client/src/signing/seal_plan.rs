@@ -15,13 +15,13 @@ const TABLE_EPOCHS: u64 = 96;
 
 /// What an answer says about one epoch.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sealed {
-    pub(crate) seals: usize,
-    pub(crate) has_corrections: bool,
+pub(super) struct Sealed {
+    pub(super) seals: usize,
+    pub(super) has_corrections: bool,
 }
 
 /// The epochs that remain to be sealed, and how.
-pub(crate) struct SealPlan<'a> {
+pub(super) struct SealPlan<'a> {
     /// Ascending, each with the nonce of its own action.
     remaining: &'a [(Nonce, Epoch)],
     /// Whether the last epoch that got any seals had few, and only first ones.
@@ -30,7 +30,7 @@ pub(crate) struct SealPlan<'a> {
 }
 
 impl<'a> SealPlan<'a> {
-    pub(crate) fn new(epochs: &'a [(Nonce, Epoch)]) -> Self {
+    pub(super) fn new(epochs: &'a [(Nonce, Epoch)]) -> Self {
         SealPlan {
             remaining: epochs,
             is_small: false,
@@ -39,7 +39,7 @@ impl<'a> SealPlan<'a> {
     }
 
     /// The next action and its nonce; `None` if no epoch remains.
-    pub(crate) fn next_action(&self) -> Option<(Nonce, Action)> {
+    pub(super) fn next_action(&self) -> Option<(Nonce, Action)> {
         let &(nonce, first) = self.remaining.first()?;
         let mut range = EpochRange::of(first);
         if self.is_small && !self.is_range_refused {
@@ -62,7 +62,7 @@ impl<'a> SealPlan<'a> {
     }
 
     /// Records the answer for the next epoch.
-    pub(crate) fn advance(&mut self, sealed: Sealed) {
+    pub(super) fn advance(&mut self, sealed: Sealed) {
         self.remaining = self.remaining.get(1..).unwrap_or_default();
         if sealed.seals > 0 {
             self.is_small = sealed.seals <= MAX_SMALL_SEALS && !sealed.has_corrections;
@@ -70,7 +70,7 @@ impl<'a> SealPlan<'a> {
     }
 
     /// Goes on with single epochs.
-    pub(crate) fn refuse_ranges(&mut self) {
+    pub(super) fn refuse_ranges(&mut self) {
         self.is_range_refused = true;
     }
 }
