@@ -36,6 +36,8 @@ pub(super) struct Gaps<'a> {
 struct Register<'a> {
     labels: Vec<&'a Label>,
     present: EpochSet,
+    /// The numbers of the days on which they or their stand-ins have energy.
+    days_with_energy: EpochSet,
 }
 
 /// The needed epochs that lack a value. The history may begin before the period.
@@ -67,7 +69,8 @@ pub(super) fn missing<'a>(
     for register in fed_in {
         // An earlier file may have had rows for the nights, so only the period shows when the plant never reports.
         let present = register.present.within(period.clone());
-        let absent = without_nights(needed.without(&present), &present, time.epoch_ms);
+        let usual = usual_rows(&present, &register.days_with_energy, period, time);
+        let absent = without_nights(needed.without(&present), &usual, time.epoch_ms);
         add(register, absent);
     }
     Ok(gaps)
@@ -114,7 +117,8 @@ fn registers<'a>(
         let stand_ins = own.iter().filter(|(other, _)| !separate.contains(other));
         registers.push(Register {
             labels: vec![label],
-            present: EpochSet::union(stand_ins.map(|(_, other)| &other.epochs).chain([&filled])),
+            present: EpochSet::union(stand_ins.clone().map(|(_, other)| &other.epochs).chain([&filled])),
+            days_with_energy: EpochSet::union(stand_ins.map(|(_, other)| &other.days_with_energy)),
         });
     }
 
@@ -122,6 +126,7 @@ fn registers<'a>(
         registers.push(Register {
             labels: interchangeable,
             present: EpochSet::union([&present, &filled]),
+            days_with_energy: EpochSet::union(own.iter().map(|(_, series)| &series.days_with_energy)),
         });
     }
     Ok(registers)
@@ -143,20 +148,48 @@ fn are_separate(one: &Series, other: &Series, period: &Range<u64>, time: Time) -
         .any(|day| one.epochs.within(days.epochs(day)) == other.epochs.within(days.epochs(day)))
 }
 
+/// The values that show when a plant reports. A day without energy may have been filled with zeros by hand, nights included.
+fn usual_rows(present: &EpochSet, days_with_energy: &EpochSet, period: &Range<u64>, time: Time) -> EpochSet {
+    let days = time.days_of(period);
+    let producing = EpochSet::from_iter(days_with_energy.epochs().map(|day| days.epochs(day)));
+    let usual = present.intersection(&producing);
+
+    // A single day can't tell a night from a gap.
+    if has_several_days(&usual, time.epoch_ms) {
+        usual
+    } else {
+        present.clone()
+    }
+}
+
+fn time_of_day(epoch: u64, epoch_ms: u64) -> u64 {
+    epoch * epoch_ms % DAY_MS / epoch_ms
+}
+
+/// Whether some time of day has more than one value.
+fn has_several_days(present: &EpochSet, epoch_ms: u64) -> bool {
+    let mut times = BTreeSet::new();
+    for epoch in present.epochs() {
+        if !times.insert(time_of_day(epoch, epoch_ms)) {
+            return true;
+        }
+    }
+    false
+}
+
 /// A solar plant's export may leave out the nights. A night includes a time of day at which a meter with several days of values never
 /// reports.
 fn without_nights(absent: EpochSet, present: &EpochSet, epoch_ms: u64) -> EpochSet {
-    if absent.is_empty() {
+    if absent.is_empty() || !has_several_days(present, epoch_ms) {
         return absent;
     }
 
-    let time_of_day = |epoch: u64| epoch * epoch_ms % DAY_MS / epoch_ms;
-    let times = BTreeSet::from_iter(present.epochs().map(time_of_day));
-    let has_several_days = (times.len() as u64) < present.len();
+    let times = BTreeSet::from_iter(present.epochs().map(|epoch| time_of_day(epoch, epoch_ms)));
     let is_night = |gap: &Range<u64>| {
-        has_several_days
-            && (gap.end - gap.start) * epoch_ms < MAX_NIGHT_MS
-            && gap.clone().any(|epoch| !times.contains(&time_of_day(epoch)))
+        (gap.end - gap.start) * epoch_ms < MAX_NIGHT_MS
+            && gap
+                .clone()
+                .any(|epoch| !times.contains(&time_of_day(epoch, epoch_ms)))
     };
     absent
         .ranges()
@@ -265,6 +298,17 @@ mod tests {
         check(&["!!++!! !!++!!"]);
         check(&["!!00!! !!00!!"]);
         check(&["!!+-!! !!--!!"]);
+    }
+
+    #[test]
+    fn zeros_for_a_day_without_energy_make_no_night_a_gap() {
+        check(&["..--.. 000000 ..--.."]);
+        check(&["..--.. ...... ..--..", "...... 000000 ......"]);
+        check(&["..--.. 000000 ..--..", "++++++ ++++++ ++++++"]);
+        check(&[".----. 000000 .-!--."]);
+        check(&["..--.. ..00.. ..00.."]);
+        check(&["000000 --!!-- 000000"]);
+        check(&["!!--!! 00-000 !!--!!"]);
     }
 
     #[test]
