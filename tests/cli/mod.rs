@@ -19,6 +19,7 @@ mod endorsed_proofs;
 mod fault_injection;
 mod first_steps;
 mod five_nodes;
+mod invoice_desk;
 mod invoices;
 mod live;
 mod log;

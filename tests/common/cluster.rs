@@ -34,6 +34,7 @@ pub struct Plan {
     pub mute: Option<u64>,
     /// The `--rules` of `keys init`. `None` leaves the option out, which gives the newest rules.
     pub rules: Option<u32>,
+    pub epoch_ms: u64,
 }
 
 impl Plan {
@@ -46,6 +47,7 @@ impl Plan {
             env: BTreeMap::new(),
             mute: None,
             rules: None,
+            epoch_ms: 900_000,
         }
     }
 
@@ -151,7 +153,8 @@ impl Cluster {
     }
 
     fn write_file(&self) {
-        let text = cluster_file(900_000, self.plan.development, self.nodes.values()) + &self.plan.options;
+        let text =
+            cluster_file(self.plan.epoch_ms, self.plan.development, self.nodes.values()) + &self.plan.options;
         std::fs::write(self.file(), text).expect("the cluster file");
     }
 

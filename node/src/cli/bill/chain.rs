@@ -5,13 +5,27 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use super::amounts::Amounts;
-use server::bill::MOST_EPOCHS;
+use server::bill::{MOST_EPOCHS, Proof};
 
 /// A state of the ledger. A later one is greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Version {
-    pub(super) generation: u32,
-    pub(super) block: u64,
+pub(in crate::cli) struct Version {
+    pub(in crate::cli) generation: u32,
+    pub(in crate::cli) block: u64,
+}
+
+impl Version {
+    pub(in crate::cli) const OLDEST: Version = Version {
+        generation: 0,
+        block: 0,
+    };
+
+    pub(in crate::cli) fn of(proof: &Proof) -> Version {
+        Version {
+            generation: proof.generation(),
+            block: proof.as_of,
+        }
+    }
 }
 
 /// What a period cost at some time.

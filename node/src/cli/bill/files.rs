@@ -83,7 +83,10 @@ pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, options: Options) ->
         let is_same =
             || fs::read(&output.path).is_ok_and(|old| old == output.content || equivalents.contains(&old));
         if output.path.is_dir() || (!options.force && output.path.exists() && !is_same()) {
-            return Err(output.failure("it exists with other contents; choose another --out, or add --force"));
+            return Err(output.failure(
+                "it exists with other contents. If you sent that bill, or an invoice from it, choose another --out, and use --since \
+                 to charge only what has changed. If it is a draft, add --force, because --since counts every proof in its folder as sent",
+            ));
         }
     }
     write_all(&outputs)?;
@@ -166,7 +169,7 @@ pub(super) fn is_named_like_proof(path: &Path) -> bool {
 }
 
 /// Whether both paths lead to the same existing file.
-pub(super) fn is_same(one: &Path, other: &Path) -> bool {
+pub(in crate::cli) fn is_same(one: &Path, other: &Path) -> bool {
     one.canonicalize()
         .is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }

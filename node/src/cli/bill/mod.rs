@@ -19,7 +19,11 @@ use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
+pub(super) use self::chain::Version;
+pub(super) use self::files::is_same as is_same_file;
+pub(super) use self::reconcile::money;
 use self::reconcile::{Reconciliation, invalid};
+pub(super) use self::sent::proofs_up_to;
 use self::sent::{NewBill, Sent};
 use super::support::client;
 use super::support::input_limit::InputLimit;
@@ -71,7 +75,7 @@ pub(super) struct Command {
     /// Also write NAME.invoice.html, NAME.proof.json, NAME.txt, NAME.csv and NAME.html.
     #[arg(long, value_name = "NAME")]
     out: Option<PathBuf>,
-    /// Replace the files of an earlier bill. A CSV or text file that isn't a bill is never replaced.
+    /// Replace the files of a bill that you haven't sent. A CSV or text file that isn't a bill is never replaced.
     #[arg(long, requires = "out")]
     force: bool,
     /// Pack the proof, as NAME.proof.json.gz. It then has about a fifth of its size.

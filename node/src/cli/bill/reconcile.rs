@@ -264,7 +264,7 @@ fn itemised(amounts: &Amounts) -> String {
 }
 
 /// The exact amount, with two decimals if those are enough.
-fn money(millionths: i128) -> String {
+pub(in crate::cli) fn money(millionths: i128) -> String {
     if millionths % 10_000 == 0 {
         return decimal(millionths / 10_000, 2);
     }

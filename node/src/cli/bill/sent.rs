@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::chain::{self, Charge, Cost, SentBill, Version};
 use super::{files, owner};
-use crate::cli::support::input_limit::{InputLimit, read_unpacked};
+use crate::cli::support::input_limit::InputLimit;
 use crate::cli::support::period::PeriodOptions;
 use crate::cli::{Failure, text, verify};
 use server::bill::{Bill, Invalid, Period, Proof};
@@ -37,11 +37,15 @@ pub(super) struct NewBill<'a> {
 impl Sent {
     pub(super) fn from_file(file: &Path, limit: InputLimit) -> Result<Sent, Failure> {
         let proof = read(file, limit)?;
+        let (bill, is_final) = checked(file, &proof)?;
+        if !is_final {
+            warn_of_draft(file);
+        }
         Ok(Sent {
             path: file.to_owned(),
             is_folder: false,
             limit,
-            bills: vec![checked(file, &proof)?],
+            bills: vec![bill],
             earlier: Some(proof),
         })
     }
@@ -57,12 +61,17 @@ impl Sent {
 
         // Proofs are large, so only their charges are kept.
         let mut bills = Vec::new();
+        let mut drafts = Vec::new();
         for file in json_files(folder)? {
             let Some(proof) = read_if_of(&file, new.asset, limit)? else {
                 continue;
             };
             if proof.genesis.cluster().to_string() == genesis.cluster.0.to_string() {
-                bills.push(checked(&file, &proof)?);
+                let (bill, is_final) = checked(&file, &proof)?;
+                bills.push(bill);
+                if !is_final {
+                    drafts.push(file);
+                }
             } else {
                 text::note(&format!(
                     "note: {} belongs to another cluster, and is ignored",
@@ -83,9 +92,20 @@ impl Sent {
             ));
         }
 
+        if bills.is_empty() {
+            text::note(&format!(
+                "note: {} has no earlier bill of this asset, so nothing before this period is charged",
+                folder.display()
+            ));
+        }
+
         let mut earlier = None;
         if let Some((bill, charge)) = chain::baseline(&bills, &period.range()) {
             text::note(&format!("This bill continues {}.", bill.file.display()));
+            if drafts.contains(&bill.file) {
+                warn_of_draft(&bill.file);
+            }
+
             let mut proof = read(&bill.file, limit)?;
             let corrected = proof.since.take().and_then(|since| since.current);
             earlier = if proof.period.range() == charge.epochs {
@@ -102,6 +122,47 @@ impl Sent {
             earlier,
         })
     }
+}
+
+fn warn_of_draft(file: &Path) {
+    text::note(&format!(
+        "warning: {} wasn't final, so it can't have been invoiced, but this bill counts it as sent. If it is a draft, delete it, and \
+         make this bill again with --force",
+        file.display()
+    ));
+}
+
+/// A folder's readable proofs of the same asset and cluster, from a version up to that of `newest`. They aren't checked.
+pub(in crate::cli) fn proofs_up_to(
+    newest: &Proof,
+    oldest: Version,
+    folder: &Path,
+    limit: InputLimit,
+) -> impl Iterator<Item = (PathBuf, Proof)> {
+    let versions = oldest..=Version::of(newest);
+    // The start of a file has no generation, and a recovery may repeat the numbers of blocks.
+    let blocks = if oldest.generation == newest.generation() {
+        oldest.block..=newest.as_of
+    } else {
+        0..=u64::MAX
+    };
+
+    let files = json_files(folder).unwrap_or_default();
+    files
+        .into_iter()
+        .filter(|file| file.is_file())
+        .filter_map(move |file| {
+            let head = owner::head_of(&file);
+            if head.asset? != newest.asset.as_str()
+                || head.block.is_some_and(|block| !blocks.contains(&block))
+            {
+                return None;
+            }
+
+            let proof = read(&file, limit).ok()?;
+            let fits = proof.genesis == newest.genesis && versions.contains(&Version::of(&proof));
+            fits.then_some((file, proof))
+        })
 }
 
 /// What the bill of a proof charges.
@@ -123,10 +184,7 @@ pub(super) fn charges(proof: &Proof) -> Result<Vec<Charge>, Invalid> {
 
 fn cost(proof: &Proof) -> Result<Cost, Invalid> {
     Ok(Cost {
-        version: Version {
-            generation: proof.generation(),
-            block: proof.as_of,
-        },
+        version: Version::of(proof),
         amounts: proof.amounts()?.into(),
     })
 }
@@ -139,13 +197,15 @@ fn read(file: &Path, limit: InputLimit) -> Result<Proof, Failure> {
     verify::bill::parse(&limit.read(file, 0)?).map_err(|why| wrong(file, why))
 }
 
-fn checked(file: &Path, proof: &Proof) -> Result<SentBill, Failure> {
+/// The bill of a valid proof, and whether it is final.
+fn checked(file: &Path, proof: &Proof) -> Result<(SentBill, bool), Failure> {
     let invalid = |why| wrong(file, format!("the proof is invalid: {why}"));
-    Bill::of(proof).map_err(invalid)?;
-    Ok(SentBill {
+    let is_final = Bill::of(proof).map_err(invalid)?.is_final();
+    let bill = SentBill {
         file: file.to_owned(),
         charges: charges(proof).map_err(invalid)?,
-    })
+    };
+    Ok((bill, is_final))
 }
 
 fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
@@ -169,10 +229,10 @@ fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
 
 /// `None` if the file is no proof of this asset's bill. A damaged proof is an error, because its period would be billed again.
 fn read_if_of(file: &Path, asset: &[String], limit: InputLimit) -> Result<Option<Proof>, Failure> {
-    // An error matters only if the file may be this asset's, and then it happens again below.
-    let mut start = Vec::new();
-    let _ = read_unpacked(file, owner::START_BYTES, &mut start);
-    if owner::asset_in(&start).is_some_and(|owner| !asset.contains(&owner)) {
+    if owner::head_of(file)
+        .asset
+        .is_some_and(|owner| !asset.contains(&owner))
+    {
         return Ok(None);
     }
 

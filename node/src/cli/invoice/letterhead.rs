@@ -1,6 +1,6 @@
 //! The letterhead file: the issuer, its customers, the currency and the VAT rate.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use billing::currency;
@@ -13,6 +13,31 @@ use crate::cli::support::local_nodes::at;
 use server::bill::ppa_invoice::Letterhead;
 
 pub(super) const EXAMPLE: &str = include_str!("example.toml");
+
+/// In millionths. No country has a higher rate.
+const MAX_PLAUSIBLE_VAT: u32 = 300_000;
+
+#[derive(Debug)]
+pub(super) struct Letterheads {
+    pub(super) by_asset: BTreeMap<String, Letterhead>,
+    /// What can't be right on any invoice.
+    common_doubts: Vec<String>,
+    /// The customers who are charged VAT, but have no address.
+    unaddressed: BTreeSet<String>,
+}
+
+impl Letterheads {
+    /// What can't be right on an invoice to this buyer.
+    pub(super) fn doubts(&self, buyer: &str) -> Vec<String> {
+        let mut doubts = self.common_doubts.clone();
+        if self.unaddressed.contains(buyer) {
+            doubts.push(format!(
+                "it charges VAT, but [customer.{buyer:?}] has no `address`; add it"
+            ));
+        }
+        doubts
+    }
+}
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -44,18 +69,18 @@ struct Customer {
     monthly_fee: Option<toml::Value>,
 }
 
-/// Each customer's letterhead, by its asset.
-pub(super) fn read(path: &Path) -> Result<BTreeMap<String, Letterhead>, Failure> {
+pub(super) fn read(path: &Path) -> Result<Letterheads, Failure> {
     let text = toml_file::read(path).map_err(at(path))?;
     parse(&text).map_err(at(path))
 }
 
-fn parse(text: &str) -> Result<BTreeMap<String, Letterhead>, Failure> {
+fn parse(text: &str) -> Result<Letterheads, Failure> {
     let file: File = toml::from_str(text).map_err(|why| Failure::Usage(why.to_string()))?;
     let Some(currency) = currency::code(&file.currency) else {
         return Err(wrong("currency", "expected an ISO 4217 code, such as \"EUR\""));
     };
 
+    let common_doubts = doubts(file.vat.0, &file.issuer);
     let Issuer {
         name,
         address,
@@ -79,7 +104,12 @@ fn parse(text: &str) -> Result<BTreeMap<String, Letterhead>, Failure> {
     };
 
     let mut letterheads = BTreeMap::new();
+    let mut unaddressed = BTreeSet::new();
     for (asset, customer) in file.customer {
+        if common.vat_rate != 0 && is_blank(customer.address.as_deref()) {
+            unaddressed.insert(normalized(&asset));
+        }
+
         let key = format!("customer.{asset}");
         let mut letterhead = common.clone();
         letterhead.recipient = party(&key, customer.name, customer.address, customer.tax_id)?;
@@ -91,7 +121,38 @@ fn parse(text: &str) -> Result<BTreeMap<String, Letterhead>, Failure> {
             return Err(wrong(&key, "this asset has two entries; keep one"));
         }
     }
-    Ok(letterheads)
+    Ok(Letterheads {
+        by_asset: letterheads,
+        common_doubts,
+        unaddressed,
+    })
+}
+
+fn doubts(vat_rate: u32, issuer: &Issuer) -> Vec<String> {
+    let mut doubts = Vec::new();
+    if vat_rate == 0 {
+        if is_blank(issuer.vat_note.as_deref()) {
+            doubts.push("it charges no VAT; give the reason as the issuer's `vat_note`".to_owned());
+        }
+        return doubts;
+    }
+
+    if vat_rate > MAX_PLAUSIBLE_VAT {
+        doubts.push(format!(
+            "`vat` is {} %, which is more than any country charges; write it with its unit, such as \"19 %\"",
+            f64::from(vat_rate) / 10_000.0
+        ));
+    }
+    for (key, value) in [("tax_id", &issuer.tax_id), ("address", &issuer.address)] {
+        if is_blank(value.as_deref()) {
+            doubts.push(format!("it charges VAT, but the issuer has no `{key}`; add it"));
+        }
+    }
+    doubts
+}
+
+fn is_blank(text: Option<&str>) -> bool {
+    text.is_none_or(|text| text.trim().is_empty())
 }
 
 /// An asset's id as a node spells it.
@@ -174,7 +235,7 @@ mod tests {
 
     #[test]
     fn a_mistake_is_named_by_its_key() {
-        let ann = &parse(EXAMPLE).expect("valid")["ann"];
+        let ann = &parse(EXAMPLE).expect("valid").by_asset["ann"];
         assert_eq!((ann.vat_rate, ann.monthly_fee), (190_000, 10_000_000));
 
         for (right, mistake, expected) in [
@@ -194,6 +255,43 @@ mod tests {
     }
 
     #[test]
+    fn what_cant_be_right_is_doubted() {
+        let exempt = EXAMPLE.replace("19 %", "0 %");
+        for (text, expected) in [
+            (EXAMPLE.to_owned(), None),
+            (EXAMPLE.replace("19 %", "30 %"), None),
+            (EXAMPLE.replace("19 %", "30.1 %"), Some("is 30.1 %")),
+            (EXAMPLE.replace("\"19 %\"", "1"), Some("is 100 %")),
+            (
+                EXAMPLE.replace("DE123456789", " "),
+                Some("issuer has no `tax_id`"),
+            ),
+            (
+                EXAMPLE.replace("address = \"1", "#"),
+                Some("issuer has no `address`"),
+            ),
+            (
+                EXAMPLE.replace("address = \"2", "#"),
+                Some("\"ann\"] has no `address`"),
+            ),
+            (exempt.clone(), Some("`vat_note`")),
+            (
+                exempt
+                    .replace("address = \"1", "vat_note = \"")
+                    .replace("address", "#"),
+                None,
+            ),
+        ] {
+            let doubts = parse(&text).expect("valid").doubts("ann");
+            assert_eq!(doubts.len(), usize::from(expected.is_some()), "{doubts:?}");
+            assert!(
+                expected.is_none_or(|words| doubts[0].contains(words)),
+                "{doubts:?}"
+            );
+        }
+    }
+
+    #[test]
     fn no_lost_character_is_a_panic_or_drops_the_fee() {
         for place in 0..EXAMPLE.len() {
             let mut text = EXAMPLE.to_owned();
@@ -204,7 +302,10 @@ mod tests {
             if let Ok(letterheads) = parse(&text)
                 && !text.contains("\"0.00 EUR")
             {
-                assert!(letterheads.values().all(|one| one.monthly_fee > 0), "{text}");
+                assert!(
+                    letterheads.by_asset.values().all(|one| one.monthly_fee > 0),
+                    "{text}"
+                );
             }
         }
     }

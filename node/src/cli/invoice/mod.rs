@@ -1,8 +1,17 @@
 //! `gridseal invoice`: writes a seller's invoice to one buyer, offline, from the proof of the seller's bill.
 
+mod customers;
+mod draft;
+mod fitness;
+mod history;
 mod letterhead;
+mod omissions;
+mod pages;
+mod refusal;
+mod vat;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -10,18 +19,26 @@ use clap::Args;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
+use self::draft::{Draft, Order, VatSource};
+use self::fitness::invalid;
+use self::history::{Claim, Page};
+use self::letterhead::Letterheads;
+use self::omissions::Desk;
 use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::support::local_nodes::at;
 use super::{Failure, bill, text, verify};
 use server::base::output;
-use server::bill::ppa_invoice::{self, Invoice, Letterhead, Malformed, Supply};
-use server::bill::{Bill, Invalid, Proof};
+use server::bill::Proof;
+use server::bill::ppa_invoice::{Invoice, Malformed, Supply};
 
 /// Write a seller's invoice to one buyer, with a number, addresses, VAT and a fee. No node is contacted.
 ///
 /// It charges what the seller's bill charges that buyer: the energy of their PPAs, and the corrections of the previous period. If the
 /// bill's period was billed before, it charges only the changes. A negative total makes a credit note.
+///
+/// It reads your invoices in the folders of the proof and of --out. It refuses to use a number or to charge a period twice, warns of a
+/// proof without an invoice, and gives a correction the VAT of the invoice that it amends.
 ///
 /// Send only the page, because the proof shows all your customers. The buyer checks the page against a bill of its own, with
 /// `gridseal verify ITS.proof.json PAGE --genesis genesis.json`.
@@ -45,10 +62,13 @@ pub(super) struct Command {
     /// The page to write, such as ann-12.html.
     #[arg(long, value_name = "FILE", required_unless_present_any = ["example", "json"])]
     out: Option<PathBuf>,
-    /// Replace an earlier invoice of that name. No other file is ever replaced.
+    /// Replace an invoice of that name that you haven't sent. No other file is ever replaced.
     #[arg(long, requires = "out")]
     force: bool,
-    /// Print the amounts for a bookkeeping program.
+    /// Charge only the difference from an invoice of the same period that you have sent, without another fee.
+    #[arg(long)]
+    amend: bool,
+    /// Print the amounts for a bookkeeping program. Without --out this is a preview, for which other invoices cause only warnings.
     #[arg(long)]
     json: bool,
     /// Write an example of a letterhead to a new file, or print it.
@@ -73,103 +93,155 @@ impl Command {
                 "--number: expected a number such as 2026-014".to_owned(),
             ));
         }
-        let mut letterheads = letterhead::read(letterhead_file)?;
+        let letterheads = letterhead::read(letterhead_file)?;
         let proof = verify::bill::parse(&self.limit.read(proof_file, 0)?).map_err(at(proof_file))?;
-        check_is_payable(&proof)
-            .map_err(|why| Failure::Refused(format!("{}: {why}", proof_file.display())))?;
+        if let Some(why) = fitness::why_unfit(&proof).map_err(|why| refused(proof_file, why))? {
+            return Err(refused(proof_file, why));
+        }
 
-        let mut others = customers(&proof, &letterheads)?;
-        let buyer = self.buyer(&proof, &others)?;
+        let found = self.read_pages(proof_file, &proof, number);
+        let mut others = customers::all(&proof, &letterheads.by_asset, &found.others)?;
+        let buyer = customers::choose(self.to.as_deref(), &proof, &others)?;
         others.remove(&buyer);
-        let Some(letterhead) = letterheads.remove(&buyer) else {
+        let Some(letterhead) = letterheads.by_asset.get(&buyer) else {
             let why = format!("it lacks this buyer; add a table [customer.{buyer:?}] with a `name`");
             return Err(at(letterhead_file)(why));
         };
-        let invoice = Invoice {
-            number: number.to_owned(),
-            date: self.date.unwrap_or_else(|| today(&proof)).to_string(),
-            letterhead,
-            supply: Supply::sold(&proof, &buyer).map_err(invalid)?,
-        };
 
-        if let Some(out) = &self.out {
-            save(out, &invoice.page().map_err(malformed)?, self.force)?;
-            text::note(&format!(
-                "Wrote {}: {}",
-                out.display(),
-                invoice.summary().map_err(malformed)?
-            ));
+        let claim = Claim::of(&proof, &buyer).map_err(invalid)?;
+        let order = Order {
+            plain: Invoice {
+                number: number.to_owned(),
+                date: self.date.unwrap_or_else(|| today(&proof)).to_string(),
+                letterhead: letterhead.clone(),
+                supply: Supply::sold(&proof, &buyer).map_err(invalid)?,
+                correction_vat_rate: None,
+            },
+            claim: &claim,
+            has_date: self.date.is_some(),
+            amend: self.amend,
+            force: self.force,
+        };
+        let mut draft = order
+            .draft(&found.others, &found.namesakes)
+            .map_err(|why| Failure::Refused(format!("--amend: {why}")))?;
+        self.issue(&order, &mut draft, &found)?;
+
+        for doubt in letterheads.doubts(&buyer) {
+            warn(&format!("{}: {doubt}", letterhead_file.display()));
         }
-        warn(&proof, &invoice.supply, &others)?;
+        report_invoice(&proof, &draft)?;
+        report_others(&proof, &others, &letterheads, &found.others)?;
+
+        let mut pages = found.others.clone();
+        pages.push(Page {
+            file: self.out.clone().unwrap_or_default(),
+            invoice: draft.invoice.clone(),
+        });
+        let desk = Desk {
+            proof: &proof,
+            proof_file,
+            claim: &claim,
+            letterheads: &letterheads.by_asset,
+            pages: &pages,
+            limit: self.limit,
+        };
+        for warning in desk.warnings() {
+            warn(&warning);
+        }
+
         if self.json {
-            let mut json = invoice.to_json().map_err(malformed)?;
+            let mut json = draft.invoice.to_json().map_err(malformed)?;
             json["otherBuyers"] = serde_json::json!(others);
             client::print(&json, false)?;
         }
         Ok(())
     }
 
-    fn buyer(&self, proof: &Proof, customers: &BTreeSet<String>) -> Result<String, Failure> {
-        let Some(first) = customers.first() else {
-            return Err(Failure::Refused(format!(
-                "this bill of {} has no sale under a PPA, no correction of one, and no fee to charge. An invoice needs the seller's bill",
-                proof.asset
-            )));
-        };
+    fn read_pages(&self, proof_file: &Path, proof: &Proof, number: &str) -> Found {
+        let out = self.out.as_deref();
+        let mut found = Found::default();
+        for page in pages::beside(std::iter::once(proof_file).chain(out), proof) {
+            if out.is_some_and(|out| bill::is_same_file(out, &page.file)) {
+                found.at_out = Some(page.invoice.clone());
+                if self.force {
+                    continue;
+                }
+            }
 
-        match self.to.as_deref().map(letterhead::normalized) {
-            Some(buyer) if customers.contains(&buyer) => Ok(buyer),
-            Some(buyer) => Err(Failure::Refused(format!(
-                "this bill has nothing to charge {buyer}; these need an invoice: {}",
-                list(customers)
-            ))),
-            None if customers.len() == 1 => Ok(first.clone()),
-            None => Err(Failure::Usage(format!(
-                "several buyers need an invoice; name one with --to: {}",
-                list(customers)
-            ))),
+            if page.invoice.number == number {
+                found.namesakes.push(page);
+            } else {
+                found.others.push(page);
+            }
         }
+        found
+    }
+
+    /// Writes the page, unless it exists or is refused. An invoice that is made again keeps its date.
+    fn issue(&self, order: &Order<'_>, draft: &mut Draft<'_>, found: &Found) -> Result<(), Failure> {
+        let namesakes = found.namesakes.iter().map(|page| &page.invoice);
+        let mut written = found.at_out.iter().chain(namesakes);
+        if let Some(old) = written.find(|old| order.repeats(&draft.invoice, old)) {
+            draft.invoice = old.clone();
+        }
+        let summary = draft.invoice.summary().map_err(malformed)?;
+
+        if let Some(out) = &self.out {
+            if found.at_out.as_ref() == Some(&draft.invoice) {
+                text::note(&format!("Kept {}: {summary}", out.display()));
+            } else if let Some(refusal) = draft.refusals.first() {
+                return Err(refusal.failure(Some(out)));
+            } else {
+                pages::save(out, &draft.invoice.page().map_err(malformed)?, self.force)?;
+                text::note(&format!("Wrote {}: {summary}", out.display()));
+            }
+        }
+
+        // Neither a preview nor a page that already exists charges anything.
+        for refusal in &draft.refusals {
+            warn(&refusal.failure(None).to_string());
+        }
+        Ok(())
     }
 }
 
-fn check_is_payable(proof: &Proof) -> Result<(), Failure> {
-    let bill = Bill::of(proof).map_err(invalid)?;
-    let why = if let Some(why) = bill.why_no_amount() {
-        format!("the bill is NOT FOR PAYMENT: {why}")
-    } else if let Some(why) = bill.why_not_final() {
-        format!("the bill is not final: {why}. Seal its period, and make it again with --wait")
-    } else if bill.why_unconfirmed().is_some() {
-        "no quorum of voters has confirmed the bill, or the earlier one that it corrects. Make it again with --wait".to_owned()
-    } else {
-        return Ok(());
-    };
-    Err(Failure::Refused(why))
+/// The seller's pages, apart from one that `--force` replaces.
+#[derive(Default)]
+struct Found {
+    /// Those with the new invoice's number.
+    namesakes: Vec<Page>,
+    others: Vec<Page>,
+    /// The invoice that `--out` names, even with `--force`.
+    at_out: Option<Invoice>,
 }
 
-/// Those who need an invoice: the bill's buyers, and the customers whose fee is due although they got no energy.
-fn customers(proof: &Proof, letterheads: &BTreeMap<String, Letterhead>) -> Result<BTreeSet<String>, Failure> {
-    let mut customers = ppa_invoice::buyers(proof).map_err(invalid)?;
-
-    // The months are the same for every buyer.
-    let seller = proof.asset.as_str();
-    let supply = Supply::sold(proof, seller).map_err(invalid)?;
-    if !supply.fee_months().map_err(malformed)?.is_empty() {
-        if letterheads.contains_key(seller) {
-            return Err(Failure::Usage(format!(
-                "this is a bill of {seller}, which the letterhead lists as a customer. An invoice needs the seller's bill"
-            )));
-        }
-        let paying = letterheads
-            .iter()
-            .filter(|(_, letterhead)| letterhead.monthly_fee != 0);
-        customers.extend(paying.map(|(asset, _)| asset.clone()));
-    }
-    Ok(customers)
-}
-
-fn warn(proof: &Proof, supply: &Supply, others: &BTreeSet<String>) -> Result<(), Failure> {
+fn report_invoice(proof: &Proof, draft: &Draft<'_>) -> Result<(), Failure> {
+    let supply = &draft.invoice.supply;
     if bill::has_future_epochs(proof) {
-        text::note("warning: the period hasn't ended, so the invoice covers only a part of it");
+        warn("the period hasn't ended, so the invoice covers only a part of it");
+    }
+    if let Some(warning) = customers::idle_warning(supply, &draft.invoice.letterhead) {
+        warn(&warning);
+    }
+    if let Some(part) = &draft.remaining {
+        warn(&format!(
+            "a page corrects only one period, and {} has changed too. Repeat this command with another --number and --out",
+            supply.when(part)
+        ));
+    }
+
+    let why_todays_rate = match draft.vat_source {
+        Some(VatSource::PageMissing) => {
+            Some("the invoice that first charged its period isn't beside the proof or --out")
+        }
+        Some(VatSource::NothingBefore) => Some("this buyer was charged nothing for its period before"),
+        Some(VatSource::FirstPage) | None => None,
+    };
+    if let Some(why) = why_todays_rate {
+        text::note(&format!(
+            "note: the correction has today's VAT rate, because {why}"
+        ));
     }
     if supply.omits_purchases(proof).map_err(invalid)? {
         text::note(&format!(
@@ -177,45 +249,45 @@ fn warn(proof: &Proof, supply: &Supply, others: &BTreeSet<String>) -> Result<(),
             supply.seller, supply.buyer
         ));
     }
-    if !others.is_empty() {
+    Ok(())
+}
+
+fn report_others(
+    proof: &Proof,
+    others: &BTreeSet<String>,
+    letterheads: &Letterheads,
+    pages: &[Page],
+) -> Result<(), Failure> {
+    let mut waiting = BTreeSet::new();
+    for buyer in others {
+        let Some(supply) = customers::awaited(proof, buyer, pages)? else {
+            continue;
+        };
+        waiting.insert(buyer.clone());
+
+        let letterhead = letterheads.by_asset.get(buyer);
+        if let Some(warning) = letterhead.and_then(|letterhead| customers::idle_warning(&supply, letterhead))
+        {
+            warn(&warning);
+        }
+    }
+
+    if !waiting.is_empty() {
         text::note(&format!(
             "note: later bills count this one as sent to all buyers, so these need an invoice from it too: {}",
-            list(others)
+            customers::list(&waiting)
         ));
     }
     Ok(())
 }
 
+fn warn(message: &str) {
+    text::note(&format!("warning: {message}"));
+}
+
 fn today(proof: &Proof) -> Date {
     let zone = TimeZone::get(&proof.period.zone).unwrap_or(TimeZone::UTC);
     jiff::Timestamp::now().to_zoned_datetime(zone).date()
-}
-
-/// Writes under a temporary name first, so that a full disk doesn't destroy an earlier invoice.
-fn save(path: &Path, page: &str, force: bool) -> Result<(), Failure> {
-    if path.exists() {
-        let old = path
-            .is_file()
-            .then(|| InputLimit::DEFAULT.read(path, 0).ok())
-            .flatten();
-        let Some(old) = old.filter(|old| ppa_invoice::is_page(old)) else {
-            return Err(at(path)(
-                "it exists, and is no invoice of this command; choose another --out",
-            ));
-        };
-        if old != page && !force {
-            return Err(at(path)(
-                "it is another invoice; choose another --out, or add --force",
-            ));
-        }
-    }
-
-    let partial = path.with_added_extension("partial");
-    let written = fs::write(&partial, page).and_then(|()| fs::rename(&partial, path));
-    if written.is_err() {
-        let _ = fs::remove_file(&partial);
-    }
-    written.map_err(at(path))
 }
 
 fn write_example(path: &Path) -> Result<(), Failure> {
@@ -235,12 +307,8 @@ fn write_example(path: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn list(assets: &BTreeSet<String>) -> String {
-    Vec::from_iter(assets.iter().map(String::as_str)).join(", ")
-}
-
-fn invalid(why: Invalid) -> Failure {
-    Failure::Refused(format!("the proof is invalid: {why}"))
+fn refused(file: &Path, why: impl Display) -> Failure {
+    Failure::Refused(format!("{}: {why}", file.display()))
 }
 
 fn malformed(why: Malformed) -> Failure {

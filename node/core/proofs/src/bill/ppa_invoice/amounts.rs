@@ -1,4 +1,4 @@
-//! An invoice's items and totals. Each item is rounded by itself, and VAT is computed from their sum, as a reader would do it.
+//! An invoice's items and totals. Each item is rounded by itself, and VAT is computed from the sum at each rate, as a reader would do it.
 
 use billing::Month;
 use billing::money::{WHOLE, decimal, scale};
@@ -16,8 +16,18 @@ pub(super) struct Amounts<'a> {
     pub(super) decimals: u32,
     pub(super) items: Vec<Item<'a>>,
     pub(super) net: i64,
+    /// One for each rate, beginning with the letterhead's.
+    pub(super) taxes: Vec<Tax>,
     pub(super) vat: i64,
     pub(super) total: i64,
+}
+
+/// The VAT on all items with one rate.
+pub(super) struct Tax {
+    /// In millionths.
+    pub(super) rate: u32,
+    pub(super) net: i64,
+    pub(super) vat: i64,
 }
 
 pub(super) struct Item<'a> {
@@ -25,6 +35,8 @@ pub(super) struct Item<'a> {
     /// In millionths of the currency.
     pub(super) exact: i64,
     pub(super) amount: i64,
+    /// In millionths.
+    pub(super) vat_rate: u32,
 }
 
 #[derive(Clone, Copy)]
@@ -39,9 +51,10 @@ impl<'a> Amounts<'a> {
         let date = invoice.date.parse().map_err(|_| Malformed::Date)?;
         let subjects = subjects(invoice)?;
         let fee = invoice.letterhead.monthly_fee;
-        let vat_rate = i64::from(invoice.letterhead.vat_rate);
+        let main_rate = invoice.letterhead.vat_rate;
+        let correction_rate = invoice.correction_vat_rate.unwrap_or(main_rate);
         let magnitudes = subjects.iter().map(|subject| subject.magnitude(fee));
-        if magnitudes.sum::<u128>() > MAX_MAGNITUDE || vat_rate > WHOLE {
+        if magnitudes.sum::<u128>() > MAX_MAGNITUDE || i64::from(main_rate.max(correction_rate)) > WHOLE {
             return Err(Malformed::TooLarge);
         }
 
@@ -53,20 +66,31 @@ impl<'a> Amounts<'a> {
                 }
                 Subject::Fee(_) => fee,
             };
+            let vat_rate = match subject {
+                Subject::Correction(..) => correction_rate,
+                Subject::Energy(..) | Subject::Fee(_) => main_rate,
+            };
             Item {
                 subject,
                 exact,
                 amount: scale(exact, 10_i64.pow(decimals)),
+                vat_rate,
             }
         }));
 
+        let mut taxes = vec![Tax::of(&items, main_rate)];
+        if correction_rate != main_rate {
+            taxes.push(Tax::of(&items, correction_rate));
+        }
+
         let net = items.iter().map(|item| item.amount).sum();
-        let vat = scale(net, vat_rate);
+        let vat = taxes.iter().map(|tax| tax.vat).sum();
         Ok(Amounts {
             date,
             decimals,
             items,
             net,
+            taxes,
             vat,
             total: net + vat,
         })
@@ -79,6 +103,18 @@ impl<'a> Amounts<'a> {
     /// The document's type, as its title names it.
     pub(super) fn kind(&self) -> &'static str {
         if self.total < 0 { "Credit note" } else { "Invoice" }
+    }
+}
+
+impl Tax {
+    fn of(items: &[Item<'_>], rate: u32) -> Tax {
+        let taxed = items.iter().filter(|item| item.vat_rate == rate);
+        let net = taxed.map(|item| item.amount).sum();
+        Tax {
+            rate,
+            net,
+            vat: scale(net, rate.into()),
+        }
     }
 }
 

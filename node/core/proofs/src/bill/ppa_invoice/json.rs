@@ -51,6 +51,7 @@ impl Invoice {
         }
         json["exactAmount"] = json!(decimal(item.exact.into(), 6));
         json["amount"] = json!(amounts.money(item.amount));
+        json["vatPercent"] = json!(short(item.vat_rate, 4, 0));
         Ok(json)
     }
 }

@@ -23,6 +23,9 @@ pub use supply::{Line, Part, Sum, Supply, buyers};
 /// The format that a page names. It fixes the page's bytes, and with them the rounding.
 pub const FORMAT: &str = "gridseal-ppa-invoice/1";
 
+/// The format of a page with two VAT rates. Other pages keep the first format, which more verifiers read.
+const FORMAT_WITH_TWO_RATES: &str = "gridseal-ppa-invoice/2";
+
 /// Everything that a page is rendered from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -32,6 +35,9 @@ pub struct Invoice {
     pub date: String,
     pub letterhead: Letterhead,
     pub supply: Supply,
+    /// In millionths. It is set only if the corrections have another rate than the other items, which have the letterhead's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub correction_vat_rate: Option<u32>,
 }
 
 /// What the seller adds for one customer. No proof covers it.

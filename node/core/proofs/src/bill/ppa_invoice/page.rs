@@ -3,7 +3,7 @@
 use ledger::crypto::jws::{base64url, base64url_decode};
 
 use super::amounts::{Amounts, Item, Subject};
-use super::{FORMAT, Invoice, Malformed};
+use super::{FORMAT, FORMAT_WITH_TWO_RATES, Invoice, Malformed};
 use crate::bill::invoice::kwh;
 use crate::bill::render::html::{HEAD, INVOICE_STYLE, elements, escape};
 use crate::bill::render::layout::{Block, row, table};
@@ -22,7 +22,7 @@ th, td { padding: .3em .5em; vertical-align: top; }
 /// Why a text isn't the page of the figures that it embeds.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PageError {
-    #[error("its format is {0:?}, and this build reads {FORMAT}")]
+    #[error("its format is {0:?}, and this build reads {FORMAT} and {FORMAT_WITH_TWO_RATES}")]
     Format(String),
     #[error("it was changed after it was made: it doesn't show exactly what its stated figures give")]
     Changed,
@@ -46,7 +46,7 @@ impl Invoice {
     /// The invoice that a page embeds, if the page is exactly its rendering, apart from line endings.
     pub fn of_page(page: &str) -> Result<Invoice, PageError> {
         let format = content(page, FORMAT_TAG).ok_or(PageError::Changed)?;
-        if format != FORMAT {
+        if format != FORMAT && format != FORMAT_WITH_TWO_RATES {
             return Err(PageError::Format(format.chars().take(40).collect()));
         }
 
@@ -65,9 +65,10 @@ impl Invoice {
         let title = escape(&format!("{} {}", amounts.kind(), self.number));
         // Strings and integers can't fail to serialize.
         let embedded = base64url(&serde_json::to_vec(self).unwrap_or_default());
+        let format = self.format();
 
         Ok(format!(
-            "{HEAD}{INVOICE_STYLE}{STYLE}{FORMAT_TAG}{FORMAT}\">\n{INVOICE_TAG}{embedded}\">\n<title>{title}</title>\n\
+            "{HEAD}{INVOICE_STYLE}{STYLE}{FORMAT_TAG}{format}\">\n{INVOICE_TAG}{embedded}\">\n<title>{title}</title>\n\
              <header>\n<div>\n{}</div>\n<div>\n{}</div>\n</header>\n<h1>{title}</h1>\n{}{}{}<footer>\n{}</footer>\n</html>\n",
             paragraphs(&self.letterhead.issuer),
             paragraphs(&self.letterhead.recipient),
@@ -76,6 +77,18 @@ impl Invoice {
             paragraphs(&self.notes(&amounts)),
             paragraphs(&self.footer()),
         ))
+    }
+
+    fn has_two_rates(&self) -> bool {
+        self.correction_vat_rate.is_some()
+    }
+
+    fn format(&self) -> &'static str {
+        if self.has_two_rates() {
+            FORMAT_WITH_TWO_RATES
+        } else {
+            FORMAT
+        }
     }
 
     fn facts(&self, amounts: &Amounts<'_>) -> Vec<String> {
@@ -103,14 +116,22 @@ impl Invoice {
 
     fn charges(&self, amounts: &Amounts<'_>) -> [Block; 2] {
         let mut rows = Vec::from_iter(amounts.items.iter().map(|item| self.item(item, amounts)));
-        let vat = format!("VAT of {} %", short(self.letterhead.vat_rate, 4, 0));
-        for (text, units) in [
-            ("Net total", amounts.net),
-            (&vat, amounts.vat),
-            ("Total", amounts.total),
-        ] {
-            rows.push(row([text, "", "", &amounts.money(units)]));
+        if self.has_two_rates() {
+            for (cells, item) in rows.iter_mut().zip(&amounts.items) {
+                cells[0] += &format!(" (VAT of {} %)", short(item.vat_rate, 4, 0));
+            }
         }
+
+        let sum_row = |text: &str, units| row([text, "", "", &amounts.money(units)]);
+        rows.push(sum_row("Net total", amounts.net));
+        for tax in &amounts.taxes {
+            let mut text = format!("VAT of {} %", short(tax.rate, 4, 0));
+            if self.has_two_rates() {
+                text += &format!(" on {}", amounts.money(tax.net));
+            }
+            rows.push(sum_row(&text, tax.vat));
+        }
+        rows.push(sum_row("Total", amounts.total));
 
         let sum = format!(
             "{} {}",
@@ -191,7 +212,11 @@ impl Invoice {
                 part.period.first, part.period.last, part.block, part.generation
             )
         }));
-        lines.push(format!("Cluster {}. Format {FORMAT}.", self.supply.cluster));
+        lines.push(format!(
+            "Cluster {}. Format {}.",
+            self.supply.cluster,
+            self.format()
+        ));
         lines
     }
 }

@@ -97,8 +97,8 @@ impl Supply {
         Ok(supply)
     }
 
-    /// The proof's asset must be one of the two.
-    pub(super) fn between(proof: &Proof, seller: &str, buyer: &str) -> Result<Supply, Invalid> {
+    /// Unlike [`Supply::sold`], it keeps an unchanged previous period. The proof's asset must be one of the two.
+    pub fn between(proof: &Proof, seller: &str, buyer: &str) -> Result<Supply, Invalid> {
         let buys = proof.asset.as_str() != seller;
         let counterparty = if buys { seller } else { buyer };
         let part = |versions| Part::of(versions, counterparty, buys);
@@ -139,7 +139,7 @@ impl Supply {
     }
 
     /// The bill's own period comes first.
-    pub(super) fn parts(&self) -> impl Iterator<Item = &Part> {
+    pub fn parts(&self) -> impl Iterator<Item = &Part> {
         self.billed.iter().chain(&self.corrected)
     }
 
@@ -148,7 +148,7 @@ impl Supply {
     }
 
     /// A part's period in words.
-    pub(super) fn when(&self, part: &Part) -> String {
+    pub fn when(&self, part: &Part) -> String {
         let epochs = part.period.range();
         match self.clock(part) {
             Ok(clock) => times::range(&clock.show(epochs.start), &clock.show(epochs.end)),
@@ -216,7 +216,7 @@ impl Part {
         })
     }
 
-    pub(super) fn has_changes(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         self.lines.iter().any(|line| line.before != line.after)
     }
 
@@ -229,7 +229,7 @@ impl Part {
 
 impl Line {
     /// After a recovery, an id can come back with another price.
-    pub(super) fn key(&self) -> (&str, i64) {
+    pub fn key(&self) -> (&str, i64) {
         (&self.contract, self.price)
     }
 }

@@ -23,6 +23,7 @@ fn invoice(proof: &Proof) -> Invoice {
             monthly_fee: 10_000_000,
         },
         supply: Supply::sold(proof, "ann").expect("valid"),
+        correction_vat_rate: None,
     }
 }
 
@@ -89,6 +90,31 @@ fn a_period_that_is_billed_again_has_only_its_changes_and_no_fee() {
 }
 
 #[test]
+fn a_page_with_two_rates_has_the_second_format_and_taxes_each_sum() {
+    let [house, ann] = proofs((3, 4));
+    let mut invoice = invoice(&house);
+    let first_format = invoice.page().expect("valid");
+    invoice.correction_vat_rate = Some(500_000);
+
+    let json = invoice.to_json().expect("valid");
+    let rates = [0, 1].map(|line| &json["lines"][line]["vatPercent"]);
+    assert_eq!(rates, ["19", "50"]);
+    assert_eq!([&json["net"], &json["vat"]], ["-0.17", "-0.09"]);
+
+    let page = invoice.page().expect("valid");
+    assert!(page.contains("VAT of 19 % on 0.03") && page.contains("VAT of 50 % on -0.20"));
+    assert!(is_accepted(&page, &ann));
+    assert!(!is_accepted(&page.replace("invoice/2", "invoice/1"), &ann));
+    assert!(!is_accepted(
+        &first_format.replace("invoice/1", "invoice/2"),
+        &ann
+    ));
+
+    invoice.correction_vat_rate = Some(1_000_001);
+    assert_eq!(invoice.page(), Err(Malformed::TooLarge));
+}
+
+#[test]
 fn however_the_time_is_split_each_month_has_one_fee() {
     let mut supply = invoice(&community().proof("house", (1, 2), &[1, 2])).supply;
     let mut months = |first, last| {
@@ -136,7 +162,7 @@ fn any_changed_digit_or_cut_of_a_page_is_refused() {
         assert!(!is_accepted(&page[..place], &ann));
     }
 
-    let newer = page.replace("invoice/1", "invoice/2");
+    let newer = page.replace("invoice/1", "invoice/3");
     assert!(is_page(&newer) && matches!(Invoice::of_page(&newer), Err(PageError::Format(_))));
 }
 

@@ -1,0 +1,259 @@
+//! One slip at a time. Each month costs `ann` 100.00 and the fee, and `ben` 50.00.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::{Desk, MONTH_STARTS, bill_command, days, warnings};
+use crate::cli::ppa::says;
+
+impl Desk {
+    fn with_months(months: usize) -> Desk {
+        let desk = Desk::new();
+        let term = MONTH_STARTS[0]..MONTH_STARTS[months];
+        desk.write_letterhead("roof.toml", 19, "Standard rate.");
+        for buyer in ["ann", "ben"] {
+            desk.add_ppa(buyer, 1_000_000, term.clone());
+        }
+
+        desk.book(term.clone(), &[("roof", -900_000), ("ann", 0), ("ben", 0)]);
+        for month in 1..=months {
+            let day = days(month).start;
+            desk.book(day..day + 1, &[("ann", 100_000), ("ben", 50_000)]);
+        }
+        desk.seal(term);
+        desk
+    }
+
+    #[track_caller]
+    fn says(&self, line: &str, code: i32, expected: &str) -> String {
+        says(&self.cluster, line, code, expected)
+    }
+
+    /// Runs a command that must succeed without a warning, and returns its JSON.
+    #[track_caller]
+    fn quietly(&self, line: &str) -> Value {
+        let (code, out, said) = self.run(line);
+        assert!(code == 0 && warnings(&said).is_empty(), "{line}: {said}");
+        out.parse().unwrap_or_default()
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.cluster.path(file)).expect("the file exists")
+    }
+}
+
+fn preview(proof: &str, buyer: &str, number: u32) -> String {
+    format!("invoice sent/{proof}.proof.json --to {buyer} --letterhead roof.toml --number N{number} --json")
+}
+
+fn invoice(proof: &str, buyer: &str, number: u32) -> String {
+    format!("{} --out sent/{number}.html", preview(proof, buyer, number))
+}
+
+#[test]
+fn no_number_and_no_epoch_is_used_twice_but_a_command_can_be_repeated() {
+    let desk = Desk::with_months(1);
+    desk.says(
+        &bill_command(1, "jan"),
+        0,
+        "nothing before this period is charged",
+    );
+    let first = invoice("jan", "ann", 1);
+    desk.quietly(&format!("{first} --date 2021-02-03"));
+    let page = desk.read("sent/1.html");
+
+    // Neither a copy nor any other file is in the way.
+    fs::write(desk.cluster.path("sent/copy"), &page).expect("a copy");
+    fs::write(desk.cluster.path("sent/binary.html"), [0xff, 0]).expect("a file");
+    for line in [
+        first.clone(),
+        format!("{first} --force"),
+        preview("jan", "ann", 1),
+    ] {
+        assert_eq!(desk.quietly(&line)["date"], "2021-02-03");
+    }
+    assert_eq!(desk.read("sent/1.html"), page);
+    desk.remove("sent/copy");
+
+    let same_number = format!("{} --out 1.html", preview("jan", "ben", 1));
+    desk.says(
+        &same_number,
+        1,
+        "sent/1.html (number N1, to ann) is another invoice",
+    );
+    desk.says(
+        &invoice("jan", "ann", 2),
+        1,
+        "If it was sent, nothing more is due",
+    );
+    desk.says(
+        &format!("{} --amend", invoice("jan", "ann", 2)),
+        1,
+        "no difference",
+    );
+    desk.says(&format!("{} --amend", invoice("jan", "ben", 2)), 1, "no page");
+    desk.says(&preview("jan", "ann", 2), 0, "warning: sent/1.html");
+    desk.says(
+        "bill roof --from 2021-01-01 --to 2021-01-09 --wait --out sent/part",
+        0,
+        "",
+    );
+    desk.says(&invoice("part", "ann", 2), 1, "overlaps");
+    assert!(!desk.cluster.path("sent/2.html").exists());
+
+    // A page that is replaced or damaged doesn't count.
+    desk.quietly(&format!("{} --out sent/1.html --force", preview("jan", "ann", 2)));
+    fs::write(desk.cluster.path("sent/1.html"), page.replace("110.00", "11.00")).expect("a file");
+    desk.says(
+        &invoice("jan", "ann", 3),
+        0,
+        "warning: sent/1.html: it was changed",
+    );
+}
+
+#[test]
+fn a_replaced_proof_is_amended_period_by_period() {
+    let desk = Desk::with_months(2);
+    for (month, name) in [(1, "jan"), (2, "feb")] {
+        desk.quietly(&bill_command(month, name));
+        desk.quietly(&invoice(name, "ann", 10 + month as u32));
+        desk.quietly(&invoice(name, "ben", 20 + month as u32));
+    }
+    desk.correct("ann", 1, 90_000);
+    desk.correct("ann", 2, 80_000);
+    desk.correct("ben", 2, 0);
+    desk.says(&bill_command(2, "feb"), 2, "If you sent that bill");
+    desk.quietly(&format!("{} --force", bill_command(2, "feb")));
+
+    desk.says(
+        &invoice("feb", "ann", 12),
+        2,
+        "--number and --out, and add --amend",
+    );
+    desk.says(&invoice("feb", "ann", 1), 1, "If it was sent, add --amend");
+    let amend = |buyer, number| format!("{} --amend", invoice("feb", buyer, number));
+    let said = desk.says(&amend("ann", 1), 0, "\"net\": \"-20.00\"");
+    assert!(
+        said.contains("corrects only one period") && said.contains("from it too: ben"),
+        "{said}"
+    );
+    assert_eq!(desk.quietly(&amend("ann", 2))["net"], "-10.00");
+    assert_eq!(desk.quietly(&amend("ann", 1))["net"], "-20.00");
+    desk.says(&amend("ann", 3), 1, "no difference");
+
+    // The proof no longer has this buyer.
+    for _ in 0..2 {
+        assert_eq!(desk.quietly(&amend("ben", 3))["net"], "-50.00");
+    }
+    desk.quietly("bill ben --month 2021-02 --wait --out own");
+    desk.says(
+        "verify own.proof.json sent/3.html --genesis data/genesis.json",
+        0,
+        "agrees",
+    );
+}
+
+#[test]
+fn a_draft_that_counts_as_sent_is_named() {
+    let desk = Desk::with_months(1);
+    let day = days(1).start;
+    desk.book(day..day + 1, &[("ann", 101_000)]);
+    desk.says(
+        "bill roof --month 2021-01 --since sent --out sent/draft",
+        0,
+        "not final",
+    );
+    desk.says(&invoice("draft", "ann", 1), 1, "the same --out and --force");
+
+    desk.seal(day..day + 1);
+    desk.says(
+        &bill_command(1, "jan"),
+        0,
+        "warning: sent/draft.proof.json wasn't final",
+    );
+    desk.says(
+        &invoice("jan", "ann", 1),
+        0,
+        "warning: this proof continues sent/draft.proof.json",
+    );
+
+    desk.remove("sent/draft.proof.json");
+    desk.quietly(&format!("{} --force", bill_command(1, "jan")));
+    desk.says(&invoice("jan", "ann", 2), 1, "which this bill charges in full");
+    assert_eq!(
+        desk.quietly(&format!("{} --force", invoice("jan", "ann", 1)))["net"],
+        "111.00"
+    );
+}
+
+#[test]
+fn a_missing_invoice_is_named_unless_the_pages_are_kept_elsewhere() {
+    let desk = Desk::with_months(2);
+    desk.quietly(&bill_command(1, "jan"));
+    desk.correct("ann", 1, 90_000);
+    desk.quietly(&bill_command(2, "feb"));
+    let said = desk.says(
+        &invoice("feb", "ann", 2),
+        0,
+        "note: the correction has today's VAT rate",
+    );
+    assert_eq!(warnings(&said), [""; 0]);
+
+    desk.quietly(&invoice("jan", "ben", 1));
+    let said = desk.says(&invoice("feb", "ann", 2), 0, "takes 100.00 as invoiced to ann");
+    assert!(said.contains("no invoice from sent/jan.proof.json"), "{said}");
+    desk.quietly(&invoice("jan", "ann", 3));
+    desk.quietly(&format!("{} --force", invoice("feb", "ann", 2)));
+    assert!(desk.read("sent/2.html").contains("amends invoice N3"));
+}
+
+#[test]
+fn a_correction_has_the_vat_of_its_first_invoice() {
+    let desk = Desk::with_months(2);
+    desk.quietly(&bill_command(1, "jan"));
+    desk.quietly(&invoice("jan", "ann", 1));
+
+    desk.write_letterhead("roof.toml", 7, "Reduced rate.");
+    desk.correct("ann", 1, 50_000);
+    desk.quietly(&bill_command(2, "feb"));
+    let mixed = desk.quietly(&invoice("feb", "ann", 2));
+    assert_eq!([&mixed["vatPercent"], &mixed["total"]], ["7", "58.20"]);
+    let page = desk.read("sent/2.html");
+    for words in [
+        "invoice/2",
+        "<p>Reduced rate.",
+        "amends invoice N1",
+        "For the correction: Standard rate.",
+    ] {
+        assert!(page.contains(words), "{words}: {page}");
+    }
+
+    // February's correction inherits only February's own note, and one rate needs only the first format.
+    desk.write_letterhead("roof.toml", 20, "New rate.");
+    desk.correct("ann", 2, 90_000);
+    desk.quietly(&bill_command(2, "again"));
+    assert_eq!(desk.quietly(&invoice("again", "ann", 3))["total"], "-10.70");
+    let page = desk.read("sent/3.html");
+    for words in ["invoice/1", "<p>Reduced rate.", "amends invoice N2"] {
+        assert!(page.contains(words), "{words}: {page}");
+    }
+    for words in ["New rate.", "Standard rate.", "amends invoice N1"] {
+        assert!(!page.contains(words), "{words}: {page}");
+    }
+}
+
+#[test]
+fn a_fee_without_a_delivery_is_due_with_a_warning() {
+    let desk = Desk::with_months(1);
+    desk.correct("ann", 1, 0);
+    desk.quietly(&bill_command(1, "jan"));
+
+    desk.says(&invoice("jan", "ben", 1), 0, "warning: ann owes the fee");
+    let said = desk.says(&invoice("jan", "ann", 2), 0, "remove its `monthly_fee`");
+    assert!(
+        said.contains("11.90 EUR") && !said.contains("from it too"),
+        "{said}"
+    );
+    desk.says(&invoice("jan", "ann", 3), 1, "has already charged");
+}
