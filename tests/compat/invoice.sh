@@ -28,6 +28,8 @@ book "$may" 1200Wh
 invoice "$may" 1
 book "$may" 1500Wh
 book $((may + 1)) 700Wh
+# The correction keeps its rate, so the page has two.
+sed -i 's/19 %/7 %/' roof.toml
 invoice $((may + 1)) 2
 
 cp sent/*.proof.json received/*.proof.json.gz node/data/genesis.json invoice/

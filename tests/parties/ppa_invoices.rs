@@ -199,6 +199,27 @@ fn gate_each_buyers_invoices_verify_and_add_up_to_its_own_bill() {
     // The fee is due in a month without energy.
     bill(coop, "coop/roof", 4, "april");
     assert_eq!(mill.receive(coop, 4, "april"), "11.90");
+    check_amendment(&parties);
+}
+
+/// April's values arrive after its invoice, and the seller replaces the proof.
+fn check_amendment(parties: &Parties) {
+    let [coop, factory, _] = &parties.all;
+    fs::copy(factory.dir.join("april.html"), coop.dir.join("sent/mill.html")).expect("the page");
+    book(parties, "coop/roof", 4, "--fed-in 5000kWh");
+    book(parties, "factory/plant", 4, "--drawn 100kWh");
+    signed(
+        coop,
+        "bill coop/roof --month 2021-04 --wait --timeout 60 --since sent --out sent/april --force",
+    );
+
+    let invoice = "invoice sent/april.proof.json --letterhead roof.toml --number late --out ../factory/late.html --json";
+    says(coop, invoice, 1, "add --amend");
+    assert_eq!(json(coop, &format!("{invoice} --amend"))["total"], "17.85");
+
+    bill(factory, "factory/plant", 4, "late");
+    let verify = "verify sent/late.proof.json late.html --strict --genesis data/genesis.json";
+    says(factory, verify, 0, "agrees with this proof");
 }
 
 fn check_privacy(factory: &Party, grid: &Party) {

@@ -489,7 +489,8 @@ fn a_careless_sellers_pages_add_up_to_each_buyers_bill() {
 
 /// It does see `bill` ask for the correction of an older month, which is no slip of its own.
 #[test]
-fn a_careful_seller_is_warned_only_of_an_idle_customers_fee() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_careful_seller_is_warned_only_of_an_idle_customers_fee() {
     for seed in test_size::quick_or_full(0..1, 0..3) {
         play_year(seed, false);
     }

@@ -70,7 +70,7 @@ pub(super) fn choose(
     }
 }
 
-/// What a customer's invoice would have as its new period; `None` if the pages have charged all that the proof does.
+/// A customer's supply, without a new period that it has been charged; `None` if the pages have charged all that the proof does.
 pub(super) fn awaited(proof: &Proof, buyer: &str, pages: &[Page]) -> Result<Option<Supply>, Failure> {
     let claim = Claim::of(proof, buyer).map_err(invalid)?;
     let Ok(outstanding) = History::of(pages, buyer).outstanding(&claim) else {
