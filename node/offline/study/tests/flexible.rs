@@ -101,6 +101,10 @@ fn behind_a_line_a_load_is_postponed_unless_it_runs_as_metered() {
     let unserved = whole(&study, "variants", "unserved_wh");
     assert_eq!(unserved[0], 6 * 400);
     assert!(unserved[1] < unserved[0], "{unserved:?}");
+
+    let warnings = study.assess().expect("assessed").warnings().join("\n");
+    let expected = "as agreed: `saving_by_shifting` compares bills with different unserved energy";
+    assert!(warnings.contains(expected), "{warnings}");
 }
 
 #[test]
@@ -157,6 +161,17 @@ fn each_buyer_is_planned_for_its_own_share_in_each_variant() {
         [0, 600, 300, 0, 500, 400]
     );
     assert_eq!(column(&study, "variants", "battery_gap"), [""; 3]);
+}
+
+#[test]
+fn an_owner_who_shares_leaves_the_other_owners_their_turns() {
+    let rest = format!(
+        "[[battery]]\nname = 'shop'\nmembers = ['shop']\ncapacity = '100 Wh'\npower = '1 kW'\nefficiency = '90 %'\n\
+         control = 'community'\n{SHARING}\n[sweep]\n'member.roof.participation' = ['0 %']"
+    );
+    let study = halves("participation = '0 %'", &rest);
+
+    assert_eq!(whole(&study, "quarters", "charged_wh")[3..], [0, 600, 300]);
 }
 
 #[test]

@@ -24,6 +24,8 @@ pub(crate) const SERIES: usize = 100;
 const BATTERY_STEPS: u64 = 100_000_000;
 /// Different batteries that the community controls × quarter-hours: 32 bytes and about 8 µs each.
 pub(crate) const JOINT_BATTERY_STEPS: u64 = 4_000_000;
+/// Agreements around owners who are planned in turn × quarter-hours: up to 16 bytes each.
+const TURN_AGREEMENT_STEPS: u64 = 100_000_000;
 /// The `[[line]]` blocks of one variant.
 pub(crate) const LINES: usize = 2_000;
 /// The lines of all variants × quarter-hours, the rows of the `line_quarters` table: 8 bytes each.
@@ -80,6 +82,12 @@ pub(crate) fn check_battery_kinds(count: usize, epochs: &Range<u64>) -> Result<(
         epochs,
         JOINT_BATTERY_STEPS,
     )
+}
+
+/// Whether owners can be planned in turn. A larger study isn't refused, because planning for one customer takes no such memory.
+pub(crate) fn allows_turns(agreements: usize, epochs: &Range<u64>) -> bool {
+    let quarters = epochs.end.saturating_sub(epochs.start);
+    quarters.saturating_mul(agreements as u64) <= TURN_AGREEMENT_STEPS
 }
 
 fn check_steps(count: usize, what: &str, epochs: &Range<u64>, limit: u64) -> Result<(), CommunityError> {

@@ -35,7 +35,13 @@ pub(crate) fn assess(
 
     let mut savings = vec![0; outcome.accounts.len()];
     if let Some(unshifted) = community.without_shifting() {
-        let (before, _) = super::run(&unshifted, inputs)?;
+        let (before, details_before) = super::run(&unshifted, inputs)?;
+        if (0..savings.len()).any(|member| details.cut(member)[0] != details_before.cut(member)[0]) {
+            let warning = "`saving_by_shifting` compares bills with different unserved energy, which nobody pays for; \
+                           a variant with control = \"on-arrival\" shows what the lines cut without shifting";
+            details.warnings.push(warning.to_owned());
+        }
+
         for ((saving, before), now) in savings.iter_mut().zip(&before.accounts).zip(&outcome.accounts) {
             *saving = before.bill - now.bill;
         }

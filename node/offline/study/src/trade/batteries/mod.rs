@@ -52,7 +52,7 @@ pub(crate) struct Plan {
     gap: Option<i64>,
     /// Whether any battery has the control `community` in a variant with trading.
     is_joint: bool,
-    /// Whether the owners of such batteries were planned in turn, and not as one customer.
+    /// Whether all owners of such batteries were planned in turn, and none as one customer.
     is_in_turn: bool,
     /// Whether the terms keep the owner of such a battery from trading freely.
     is_restricted: bool,

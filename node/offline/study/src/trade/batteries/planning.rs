@@ -7,7 +7,7 @@ use market::battery::{self, Battery, Error, PooledPrices, Prices};
 use meters::Clock;
 
 use super::reach::Reach;
-use super::turns::{self, Claims, Contract, Store};
+use super::turns::{self, Claims, Store};
 use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
 use crate::input::community::Model;
@@ -381,7 +381,7 @@ impl Planner<'_> {
     }
 
     /// Improves the schedules of the batteries that the community controls. Those whose owners can trade on the same days are planned
-    /// together, unless only agreements join them. Those whose owners never can trade keep their schedules.
+    /// together, and those whose owners trade only through agreements then in turn. Those whose owners never can trade keep their schedules.
     fn for_community(&self, reach: &Reach, plan: &mut Plan) -> Result<(), CommunityError> {
         let timeline = &self.table.timeline;
         let days_of = |member: usize| -> Vec<bool> {
@@ -414,20 +414,40 @@ impl Planner<'_> {
         if plan.is_restricted && !reach.has_table {
             plan.fallback = Some(Arc::new(plan.clone()));
         }
-        if let Some(contracts) = &reach.contracts {
-            plan.is_in_turn = true;
-            let units = Vec::from_iter(groups.into_values().flatten());
-            for store in self
-                .in_turn(reach, contracts, &units, &plan.units)
-                .map_err(invalid)?
-            {
+
+        let takes_turns = |unit: &usize| reach.members[plan.units[*unit].member].takes_turns();
+        let mut in_turn = Vec::from_iter(groups.values().flatten().copied().filter(takes_turns));
+        if !limits::allows_turns(reach.contracts.len(), &self.values.epochs()) {
+            in_turn.clear();
+        }
+        plan.is_in_turn = in_turn.len() == joint().count();
+
+        if !plan.is_in_turn {
+            self.as_one_customer(reach, &groups, plan, invalid)?;
+        }
+        if !in_turn.is_empty() {
+            for store in self.in_turn(reach, &in_turn, &plan.units).map_err(invalid)? {
                 let block = plan.units[store.unit].block;
                 plan.units[store.unit] = self.unit(block, store.owner, store.schedule)?;
             }
-            return Ok(());
         }
+        Ok(())
+    }
 
-        let connected = (0..reach.members.len()).filter(|member| days_of(*member).contains(&true));
+    /// Plans `groups` of units, which are keyed by the days on which their owners can trade, for the members' joint load.
+    fn as_one_customer(
+        &self,
+        reach: &Reach,
+        groups: &BTreeMap<Vec<bool>, Vec<usize>>,
+        plan: &mut Plan,
+        invalid: impl Fn(Error) -> CommunityError + Copy,
+    ) -> Result<(), CommunityError> {
+        let timeline = &self.table.timeline;
+        let is_ever_connected = |member: &usize| {
+            let mut days = timeline.days.iter();
+            days.any(|day| reach.members[*member].is_connected(day.date))
+        };
+        let connected = (0..reach.members.len()).filter(is_ever_connected);
         let mut all = self
             .customer(connected, &plan.units, Some(reach))
             .map_err(invalid)?;
@@ -457,18 +477,12 @@ impl Planner<'_> {
     }
 
     /// Returns new schedules for the `chosen` units, whose owners trade only through agreements.
-    fn in_turn(
-        &self,
-        reach: &Reach,
-        contracts: &[Contract],
-        chosen: &[usize],
-        units: &[Unit],
-    ) -> Result<Vec<Store<'_>>, Error> {
+    fn in_turn(&self, reach: &Reach, chosen: &[usize], units: &[Unit]) -> Result<Vec<Store<'_>>, Error> {
         let timeline = &self.table.timeline;
         let members = reach.members.len();
         let load = |member: usize| self.load_with(member, units, |_| true);
         let production = |member: usize, epoch: u64| self.production(member, epoch);
-        let mut claims = Claims::new(contracts, members, timeline, load, production);
+        let mut claims = Claims::new(&reach.contracts, members, timeline, load, production);
 
         let pooled = Vec::from_iter((0..members).filter(|member| reach.members[*member].is_pooled()));
         claims.add_pool(&pooled, |member| {
@@ -489,7 +503,7 @@ impl Planner<'_> {
         };
         let mut stores = Vec::from_iter(chosen.iter().map(store));
         let room = reach.root_limits.map(|limits| self.room(limits, &[], units));
-        turns::plan(&mut stores, contracts, claims, self.table, room)?;
+        turns::plan(&mut stores, &reach.contracts, claims, self.table, room)?;
         Ok(stores)
     }
 

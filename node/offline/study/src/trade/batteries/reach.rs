@@ -78,8 +78,8 @@ pub(super) struct Reach {
     pub(super) members: Vec<Access>,
     /// In merit order.
     pub(super) rivals: Vec<Rival>,
-    /// Present if no owner takes part in sharing or a market, so that the owners are planned in turn.
-    pub(super) contracts: Option<Vec<Contract>>,
+    /// Those that matter to the owners who take no part in sharing or a market, and are therefore planned in turn.
+    pub(super) contracts: Vec<Contract>,
     /// Whether any pooled surplus can meet any pooled need.
     is_open: bool,
     /// Trades are made for the batteries' schedules, so these must not depend on the trades.
@@ -139,20 +139,16 @@ impl Reach {
         let mut reach = Self {
             members,
             rivals: Vec::new(),
-            contracts: None,
+            contracts: Vec::new(),
             is_open,
             root_limits: community.root_limits(),
             has_table: community.trades.is_some(),
         };
-        if reach
-            .members
-            .iter()
-            .any(|member| member.is_owner && member.is_pooled())
-        {
-            reach.rivals = reach.find_rivals(community);
-        } else {
-            let is_owner = Vec::from_iter(reach.members.iter().map(|member| member.is_owner));
-            reach.contracts = Some(Contract::around_owners(community, &is_owner));
+        reach.rivals = reach.find_rivals(community);
+
+        let takes_turns = Vec::from_iter(reach.members.iter().map(Access::takes_turns));
+        if takes_turns.contains(&true) {
+            reach.contracts = Contract::around_owners(community, &takes_turns);
         }
         reach
     }
@@ -220,6 +216,11 @@ impl Access {
     /// Whether the member takes part in sharing or a market.
     pub(super) fn is_pooled(&self) -> bool {
         self.pooled != 0
+    }
+
+    /// Whether the member is an owner who can trade only through agreements.
+    pub(super) fn takes_turns(&self) -> bool {
+        self.is_owner && !self.is_pooled()
     }
 
     /// Returns the millionths of a net load that enter sharing or a market on a day.
