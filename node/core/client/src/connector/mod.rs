@@ -169,12 +169,33 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let authority = uri.authority().map_or("", |authority| authority.as_str());
-        let host_and_port = authority.rsplit('@').next().unwrap_or_default();
-        let address = match uri.scheme_str() {
-            Some("https") => format!("https://{host_and_port}"),
-            _ => host_and_port.to_owned(),
-        };
-        Box::pin(async move { connect(&address).await.map(TokioIo::new) })
+        Box::pin(async move { connect(&address_of(&uri)).await.map(TokioIo::new) })
+    }
+}
+
+/// A URL's `host:port` or `https://host:port`. That of a reverse proxy often leaves the port to its scheme.
+fn address_of(uri: &Uri) -> String {
+    let host = uri.host().unwrap_or_default();
+    match uri.scheme_str() {
+        Some("https") => format!("https://{host}:{}", uri.port_u16().unwrap_or(443)),
+        _ => format!("{host}:{}", uri.port_u16().unwrap_or(80)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_without_a_port_gets_that_of_its_scheme() {
+        for (url, expected) in [
+            ("https://a.example/", "https://a.example:443"),
+            ("http://a.example/", "a.example:80"),
+            ("https://[::1]/", "https://[::1]:443"),
+            ("https://[::1]:7/", "https://[::1]:7"),
+            ("http://user:secret@a.example:7/", "a.example:7"),
+        ] {
+            assert_eq!(address_of(&Uri::from_static(url)), expected);
+        }
     }
 }
