@@ -3,6 +3,7 @@
 use std::fs;
 
 use crate::common::parties::{Parties, Party};
+use crate::common::program;
 
 #[track_caller]
 fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
@@ -89,7 +90,9 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
     add("coop/roof --upstream coop/farm", 0, "Nothing was changed");
     add("coop/roof", 0, "Nothing was changed");
     add("coop/farm --upstream coop/roof", 1, "was not changed");
-    add("factory/plant", 1, "needs the role `operator`");
+    assert!(add("factory/plant", 1, "needs the role `operator`").contains(" role grant`"));
+    add("coop/", 2, "this is a scope");
+    says(coop, "asset add coop/shed", 1, "--key FILE");
     let roof = says(
         coop,
         "call asset.get assetId=coop/roof epoch=1 --key work.key",
@@ -107,6 +110,15 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
         of_factory.trim()
     );
     says(coop, &reader, 0, "the one asset coop/roof");
+
+    // Where there is no admin's key, that of the environment signs.
+    let elsewhere = program()
+        .args("role grant reader --to coop.pub --on coop/farm --cluster coop/cluster.toml".split(' '))
+        .env("GRIDSEAL_KEY", "coop/work.key")
+        .current_dir(parties.dir.path())
+        .output()
+        .expect("the binary runs");
+    assert!(elsewhere.status.success(), "{elsewhere:?}");
 
     // A role that the key lacks doesn't keep the next one from being revoked.
     let revoke = "role revoke auditor,metering --from ../coop.pub --on coop/";

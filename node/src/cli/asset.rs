@@ -34,7 +34,7 @@ enum Verb {
 #[derive(Debug, Args)]
 struct Add {
     /// The asset's id, such as barn/house.
-    #[arg(value_parser = id)]
+    #[arg(value_parser = new_id)]
     id: String,
     /// The existing asset that covers its deficit and takes its surplus; by default the grid.
     #[arg(long, value_name = "ASSET", value_parser = id)]
@@ -50,6 +50,16 @@ impl Command {
     }
 }
 
+/// Refuses a role's scope in place of an id, because assets can't be deleted.
+fn new_id(text: &str) -> Result<String, String> {
+    if text.ends_with(['/', '*']) {
+        return Err(
+            "this is a scope of several assets; expected the id of one, such as barn/house".to_owned(),
+        );
+    }
+    id(text)
+}
+
 async fn look_up(client: &Client, id: &str) -> Result<ApiResponse, Failure> {
     Ok(client.call(0, &ApiRequest::of(&asset::Get::new(id))).await?)
 }
@@ -60,6 +70,11 @@ impl Add {
         let id = quoted(&self.id);
 
         let found = look_up(&client, &self.id).await?;
+        if found.code() == "token_missing" {
+            return Err(Failure::Refused(format!(
+                "nothing was created, because this needs a key with the role `operator` on {id}; name it with --key FILE or $GRIDSEAL_KEY"
+            )));
+        }
         if matches!(found.code(), "missing_role" | "reader_unknown") {
             return Err(Failure::Refused(format!(
                 "nothing was created, because this needs the role `operator` on {id}. Check the id and your key, or have the admins \

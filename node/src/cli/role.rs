@@ -25,6 +25,7 @@ use server::outln;
 const PATIENCE: Duration = Duration::from_secs(20);
 /// How much of a public key's file is read. A valid one is much shorter.
 const MAX_KEY_FILE_BYTES: u64 = 1 << 10;
+const KEY_HELP: &str = "Your key file; by default data/admin.key, or $GRIDSEAL_KEY if there is no such file";
 
 /// Grant, revoke and list roles, which say what a key may do with which assets.
 ///
@@ -55,6 +56,7 @@ enum Verb {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("key", |key| key.help(KEY_HELP)))]
 struct Change {
     /// The roles, separated by commas.
     #[arg(value_name = "ROLES", required = true, value_delimiter = ',', value_parser = role_parser())]
@@ -75,6 +77,7 @@ struct Change {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("key", |key| key.help(KEY_HELP)))]
 struct List {
     /// Print the grants as JSON.
     #[arg(long)]
@@ -175,7 +178,7 @@ impl Change {
         self.to = public_key(&self.to).map_err(|why| Failure::Usage(format!("{}: {why}", self.to)))?;
 
         prefer_admin_key(&mut self.connection);
-        if self.connection.credentials.key.is_none() {
+        if self.connection.credentials.key_path().is_none() {
             return Err(Failure::Usage(
                 "this needs a key to sign with: run it where data/admin.key is, or name a key with --key FILE".to_owned(),
             ));

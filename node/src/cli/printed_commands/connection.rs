@@ -97,8 +97,8 @@ impl Connection {
     /// The options that a command with these words takes and lacks, each after a space.
     pub(super) fn options_for(&self, words: &[&str]) -> String {
         let is_for_another_party = words.windows(2).any(|pair| pair == ["--key", "FILE"]);
-        // Messages name the forwarder only as the source of values.
-        let is_only_named = words == ["forward"];
+        // Messages name the forwarder only as the source of values, and a grant only as what the admins can do.
+        let is_only_named = words == ["forward"] || words == ["role", "grant"];
         let arguments = arguments_of(words);
         if is_for_another_party || is_only_named || NODE.find(&arguments).is_none() {
             return String::new();

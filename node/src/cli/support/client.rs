@@ -1,5 +1,6 @@
 //! What every subcommand that calls the API needs: node addresses, credentials, a connection check, idempotency keys and JSON output.
 
+use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -64,13 +65,21 @@ pub(in crate::cli) struct Credentials {
     pub(in crate::cli) genesis: Option<PathBuf>,
 }
 
+fn variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
+}
+
 impl Credentials {
+    /// The key file of the command line, else that of the environment, unless the command line has a token.
+    pub(in crate::cli) fn key_path(&self) -> Option<PathBuf> {
+        let inherited = || variable("GRIDSEAL_KEY").filter(|_| self.token.is_none());
+        self.key.clone().or_else(|| inherited().map(PathBuf::from))
+    }
+
     /// A client of these nodes with the key or the token, if there is one. Options win over the environment, and a key over a token.
     pub(in crate::cli) fn client(&self, nodes: Vec<String>, patience: Duration) -> Result<Client, Failure> {
         let client = Client::new(nodes, patience);
-        let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
-        let inherited = || variable("GRIDSEAL_KEY").filter(|_| self.token.is_none());
-        let Some(path) = self.key.clone().or_else(|| inherited().map(PathBuf::from)) else {
+        let Some(path) = self.key_path() else {
             let inherited = || Some(variable("GRIDSEAL_TOKEN")?.to_string_lossy().into_owned());
             return Ok(match self.token.clone().or_else(inherited) {
                 Some(token) => client.with_token(token.trim()),
