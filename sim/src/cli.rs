@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::examples::Source;
+use crate::support::followed_seal::SealChoice;
 use crate::support::{history_file, program};
 use crate::tools::findings::Detail;
 use crate::tools::{bench, shrink};
@@ -108,12 +109,18 @@ enum Command {
     Disaster(WithHistory<ForSeed<commands::DisasterArgs>>),
     /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
     Explore(explore_scenario::Arguments),
-    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the nodes agree and make the promised progress.
+    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the nodes agree and make the promised progress. With --steps, injects faults at every step of a seal instead.
     Exhaust(exhaust::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
-    Replay(WithHistory<ForFile<commands::ReplayArgs>>),
+    Replay {
+        #[command(flatten)]
+        args: WithHistory<ForFile<commands::ReplayArgs>>,
+        /// Adds the stages of an epoch's seal to the JSON. `exhaust --steps` uses it.
+        #[arg(long, hide = true, value_name = "EPOCH", require_equals = true)]
+        follow_seal: Option<Option<u64>>,
+    },
     /// Runs scenario files or built-in examples, and reports whether the nodes agree and which expectations are met.
     Scenario {
         #[command(flatten)]
@@ -143,7 +150,7 @@ impl Command {
             Self::Raft(given) => given.args.output.filter().map(drop),
             Self::Disaster(given) => given.args.args.output.filter().map(drop),
             Self::Exhaust(args) => args.validate(),
-            Self::Replay(given) => given.args.args.validate(),
+            Self::Replay { args: given, .. } => given.args.args.validate(),
             Self::Scenario {
                 args: WithHistory { args: given, history },
                 options,
@@ -169,7 +176,7 @@ impl Command {
             }
             Self::Chaos(options) => options.file.is_none(),
             // `mutants` builds an optimised simulator for its runs.
-            Self::Raft(_) | Self::Replay(_) | Self::Mutants(_) => false,
+            Self::Raft(_) | Self::Replay { .. } | Self::Mutants(_) => false,
         }
     }
 }
@@ -196,8 +203,9 @@ fn execute(command: Command) -> std::io::Result<bool> {
         },
         Command::Exhaust(args) => exhaust::run(&args),
         Command::Shrink(args) => commands::shrink(&args),
-        Command::Replay(args) => {
-            args.run(|given| commands::replay_with(&given.args, &given.settings, given.detail()))
+        Command::Replay { args, follow_seal } => {
+            let follows = follow_seal.map(SealChoice::of);
+            args.run(|given| commands::replay_with(&given.args, &given.settings, given.detail(), follows))
         }
         Command::Scenario { args, options } => {
             args.run(|given| commands::scenario_with(&given.args, &options, &given.settings, given.detail()))

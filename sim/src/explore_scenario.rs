@@ -17,6 +17,7 @@ use crate::case::settings::{self, NodeSettings};
 use crate::case::{Expect, RunSpec};
 use crate::community;
 use crate::examples::Source;
+use crate::faults::moments::Moments;
 use crate::support::availability::Worst;
 use crate::support::child::{self, CaseOutcome};
 use crate::support::program;
@@ -49,6 +50,8 @@ struct Summary {
     /// The failing seeds, each with its first violation or else its first unmet expectation.
     failed: Vec<FailedSeed>,
     worst: Worst,
+    #[serde(skip)]
+    moments: Moments,
     /// The number of seeds that compared no seal between nodes, or ended early.
     agreement_not_checked: u64,
 }
@@ -74,6 +77,7 @@ impl Summary {
             expectations: stated.map(tally).collect(),
             failed: Vec::new(),
             worst: Worst::default(),
+            moments: case.moments(),
             agreement_not_checked: 0,
         }
     }
@@ -125,7 +129,7 @@ impl fmt::Display for Summary {
             )?;
         }
         self.worst
-            .lines()
+            .lines(&self.moments)
             .iter()
             .try_for_each(|line| writeln!(f, "{line}"))?;
         self.failed.iter().try_for_each(|failed| match &*failed.checker {

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 pub(crate) const GROUPS: [(&str, &[(&str, &str)]); 4] = [
     ("Commands to test a cluster under faults", &[
         ("scenario", "Run scenario files or built-in examples, and check that the nodes agree"),
-        ("exhaust", "Try every partition of three to five nodes"),
+        ("exhaust", "Try every partition of three to five nodes, or a fault at every step of a seal"),
         ("explore", "Run a scenario or random faults with many seeds"),
         ("run", "Run the random faults of one seed"),
         ("sweep", "Compare latencies, outages or a community's costs over many settings"),

@@ -1,7 +1,9 @@
 //! Integration tests of the simulator, as a library and as a program.
 
+mod causality;
 mod community;
 mod compat;
+mod deadlines;
 mod determinism;
 mod evidence;
 mod exhaust;
@@ -16,9 +18,11 @@ mod reports;
 mod routers;
 mod scenarios;
 mod single_faults;
+mod steps;
 mod sweeps;
 mod timing;
 mod trades;
+mod unsound_nodes;
 mod workload;
 
 /// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if tokio's task ids start at the

@@ -74,3 +74,38 @@ fn an_implied_timing_and_a_fault_in_the_founding_are_noted() {
         ],
     );
 }
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_day_is_reported_on_its_clock_and_values_wait_from_when_they_were_due() {
+    let scenario = "title = 't'\nnodes = 3\nday = 2025-07-01\ntime_zone = 'UTC'
+        meter = [{ name = 'pv', node = 1, wh = -900 }, { name = 'ann', node = 2, wh = 500 }]
+        ppa = [{ id = 'sun', seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }]
+        fault = [
+            { at = '05:00', do = 'partition', nodes = [3], for = '6s' },
+            { at = '11:00', do = 'partition', nodes = [2], for = '3h' },
+        ]";
+    let folder = Folder::with(&[("s.toml", scenario)]);
+
+    let text = folder.run("scenario s.toml --html s.html", 0);
+    assert_contains(
+        &text,
+        &[
+            "from 11:00 to 14:00, n2 is cut off",
+            "Warning: the `partition` at 05:00 lasts only 6 ms",
+        ],
+    );
+    assert!(
+        text.matches("Warning").count() == 1 && !text.contains("44.000 s"),
+        "{text}"
+    );
+
+    // The value of 11:15 waits behind that of 11:00, and is sent only after the partition.
+    let page = folder.read("s.html");
+    let picture = page.split("</svg>").next().expect("a picture");
+    let waits = picture
+        .split("<title>n2: ")
+        .filter_map(|rest| rest.split_once(" ms<")?.0.parse::<u64>().ok());
+    assert!(waits.filter(|ms| *ms > 10_000).count() >= 2, "{picture}");
+    assert_contains(picture, &[">12:00</text>"]);
+}

@@ -14,11 +14,11 @@ const LONG_S: u64 = 17;
 const LONG_BETWEEN_SITES_S: u64 = 27;
 
 /// The faults that need `for`, and end by themselves.
-const WITH_DURATION: &str = "pause blink-leader hang-leader stall-followers restart-follower strand-leader corner-leader undiallable-leader";
+pub(crate) const WITH_DURATION: &str = "pause blink-leader hang-leader stall-followers restart-follower strand-leader corner-leader undiallable-leader";
 
 /// The fields of a fault besides `at` and `for`: one set, or those with the lowest and with the highest value. Faults hit the leader where
 /// they can.
-fn fields(name: &str) -> Vec<String> {
+pub(crate) fn fields(name: &str) -> Vec<String> {
     let on_leader = |field: &str, values: &[&str]| {
         let values = values.iter();
         values

@@ -85,6 +85,8 @@ pub struct Monitor {
     faulty_ledgers: BTreeSet<u64>,
     /// Nodes that halted, and were right to.
     halted: BTreeSet<u64>,
+    /// Whether too few voters are sound for a certificate.
+    lacks_signers: bool,
     disks: BTreeMap<u64, Disk>,
     raft: Raft,
     attestations: Attestations,
@@ -231,6 +233,19 @@ impl Monitor {
         self.excused.insert(node);
         self.raft.excuse(node);
         self.attestations.excuse(node);
+    }
+
+    /// Declares that a node's ledger has an injected computation error from now on; see [`Monitor::new`].
+    #[doc(hidden)]
+    pub fn distrust_ledger(&mut self, node: u64) {
+        self.faulty_ledgers.insert(node);
+    }
+
+    /// Declares whether too few voters are sound for a certificate. While that is so, none is demanded, but each that exists is checked.
+    #[doc(hidden)]
+    pub fn set_lacks_signers(&mut self, lacks_signers: bool) {
+        self.lacks_signers = lacks_signers;
+        self.recovery.set_lacks_signers(lacks_signers);
     }
 
     /// Reads the durable contents of the disks, given as `(node, version, view)`. A disk whose version is unchanged is skipped.
@@ -581,7 +596,8 @@ impl Monitor {
         self.complain(at_ms, "replay", replay::shown(history, &comparison));
         self.check_archive::<S>(at_ms, book);
         self.complain(at_ms, "answers", answers::check(history, book));
-        self.complain(at_ms, "certificates", certificates::check::<S>(history, book));
+        let of_proofs = certificates::check_proofs::<S>(history, book, !self.lacks_signers);
+        self.complain(at_ms, "certificates", of_proofs);
         self.complain(at_ms, "tokens", tokens::check(history, book));
         self.complain(
             at_ms,

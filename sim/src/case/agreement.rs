@@ -17,10 +17,13 @@ use crate::support::trace::Origin;
 pub(crate) struct Newest {
     /// The block's log index; `None` before the node's first block.
     pub(crate) block: Option<u64>,
+    /// After an alarm it is given only if it differs from the others', because the node no longer vouches for theirs.
     pub(crate) digest: Option<String>,
+    /// Whether the node has raised an alarm, and so stopped signing.
+    pub(crate) alarm: bool,
     /// Whether the node is running. If not, the block is the last that it had.
     pub(crate) running: bool,
-    /// The energy that its sealed PPAs have delivered; `None` in a run without deliveries.
+    /// The energy that its sealed PPAs have delivered; `None` in a run without deliveries, and without a digest.
     pub(crate) delivered_wh: Option<i64>,
 }
 
@@ -69,7 +72,11 @@ impl Agreement {
         let is_relevant = |event: &&Event| {
             matches!(
                 event.what,
-                EventKind::NewestBlock { .. } | EventKind::Up | EventKind::Down | EventKind::Stopped(_)
+                EventKind::NewestBlock { .. }
+                    | EventKind::Up
+                    | EventKind::Down
+                    | EventKind::Stopped(_)
+                    | EventKind::Alarm(_)
             )
         };
         let events: Vec<&Event> = timeline.events.iter().filter(is_relevant).collect();
@@ -92,7 +99,7 @@ impl Agreement {
             ppas: deliveries.ppas.clone(),
             lasting: lasting.collect(),
             faults: timeline.spans().into_iter().map(around).collect(),
-            at_end: with_deliveries(blocks_after(&events), deliveries, u64::MAX),
+            at_end: shown(blocks_after(&events), &events, deliveries, u64::MAX),
         })
     }
 }
@@ -129,9 +136,14 @@ impl AroundFault {
             until_ms: span.lasts.end,
             seals_made: seals_made(&events[start..end]),
             uncertified: Uncertified::during(&timeline.events, &span.lasts),
-            before: with_deliveries(blocks_after(&events[..start]), deliveries, span.lasts.start),
-            during: with_deliveries(during, deliveries, span.lasts.end),
-            after: with_deliveries(after, deliveries, seen_until_ms),
+            before: shown(
+                blocks_after(&events[..start]),
+                events,
+                deliveries,
+                span.lasts.start,
+            ),
+            during: shown(during, events, deliveries, span.lasts.end),
+            after: shown(after, events, deliveries, seen_until_ms),
             after_ms,
         }
     }
@@ -142,7 +154,11 @@ fn have_converged(blocks: &Blocks, left_out: &[u64], reached: Option<u64>) -> bo
     let compared = blocks.iter().filter(|(node, _)| !left_out.contains(node));
     let mut compared = compared.map(|(_, newest)| newest);
     let first = compared.next();
-    first.is_none_or(|first| first.running && first.block >= reached && compared.all(|other| other == first))
+    first.is_none_or(|first| {
+        first.running
+            && first.block >= reached
+            && compared.all(|other| other.running && other.digest == first.digest)
+    })
 }
 
 fn blocks_after(events: &[&Event]) -> Blocks {
@@ -151,10 +167,19 @@ fn blocks_after(events: &[&Event]) -> Blocks {
     blocks
 }
 
-/// Adds what each node with a block had delivered just before a time.
-fn with_deliveries(mut blocks: Blocks, deliveries: &Deliveries, at_ms: u64) -> Blocks {
+/// Adds what each node had delivered just before a time, and withholds the results that a node with an alarm only seems to share.
+fn shown(mut blocks: Blocks, events: &[&Event], deliveries: &Deliveries, at_ms: u64) -> Blocks {
     for (node, newest) in &mut blocks {
-        newest.delivered_wh = newest.block.and(deliveries.before(*node, at_ms));
+        let is_of_other = |event: &&Event| {
+            event.who != Origin::Node(*node)
+                && matches!(&event.what, EventKind::NewestBlock { digest, .. } if Some(digest) == newest.digest.as_ref())
+        };
+        if newest.alarm && events.iter().any(is_of_other) {
+            newest.digest = None;
+        }
+        if newest.digest.is_some() {
+            newest.delivered_wh = deliveries.before(*node, at_ms);
+        }
     }
     blocks
 }
@@ -171,9 +196,11 @@ fn update(blocks: &mut Blocks, event: &Event) {
         EventKind::Up => {
             *newest = Newest {
                 running: true,
+                alarm: newest.alarm,
                 ..Newest::default()
             }
         }
+        EventKind::Alarm(_) => newest.alarm = true,
         _ => newest.running = false,
     }
 }

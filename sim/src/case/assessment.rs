@@ -1,8 +1,11 @@
 //! Everything that a run has shown, which the text, the page and the JSON all present.
 
+use std::collections::BTreeSet;
+
 use checkers::wording::{counted, list};
 use serde::Serialize;
 use serde_json::{Value, json};
+use server::byzantine::Misbehaviour;
 
 use super::RunSpec;
 use super::agreement::Agreement;
@@ -13,6 +16,7 @@ use super::run_report::RunReport;
 use super::settings::DrawnSetting;
 use super::trade_result::{NO_BILLS, TradeResult};
 use super::verdict::Verdict;
+use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::faults::{Fault, LEADER};
 use crate::program::ProgramReport;
@@ -34,6 +38,9 @@ pub(crate) struct Assessment<'a> {
     pub(crate) report: &'a Report,
     pub(crate) programs: &'a [ProgramReport],
     pub(crate) guarantees: Guarantees<'a>,
+    pub(crate) moments: Moments,
+    /// The nodes whose ledgers are made to report other seals than their actors compute.
+    pub(crate) wrong_sealers: BTreeSet<u64>,
     /// The first is the implicit one, that no unexpected violation occurred.
     pub(crate) expectations: Vec<(String, Verdict)>,
     pub(crate) agreement: Option<Agreement>,
@@ -117,8 +124,14 @@ impl<'a> Assessment<'a> {
             }
         }
 
+        let wrong_sealers = case
+            .corrupt
+            .iter()
+            .filter(|(_, how)| how.what == Misbehaviour::Seals);
         Assessment {
             report,
+            moments: Moments::of(&report.timeline.events),
+            wrong_sealers: wrong_sealers.map(|(node, _)| *node).collect(),
             programs: &run.programs,
             trade: run.trade.as_ref(),
             lacks_bills: case.lacks_bills(report),
@@ -159,6 +172,15 @@ impl<'a> Assessment<'a> {
         }
     }
 
+    /// What a node's alarm means, as a clause.
+    pub(crate) fn meaning_of_alarm(&self, node: u64) -> &'static str {
+        if self.wrong_sealers.contains(&node) {
+            "its actors disagree with its ledger, and it has stopped signing"
+        } else {
+            "it has stopped signing"
+        }
+    }
+
     /// Whether the nodes have a ledger, which those of `sim raft` don't.
     pub(crate) fn has_ledger(&self) -> bool {
         self.report.counts.contains_key("rules")
@@ -182,6 +204,7 @@ impl<'a> Assessment<'a> {
         if self.lacks_bills {
             parts.push(NO_BILLS.to_owned());
         }
+        parts.extend(self.guarantees.shortage.map(|shortage| shortage.describe()));
 
         parts.extend(tally(self.expectations[1..].iter().map(|(_, verdict)| verdict)));
         if all_hold {

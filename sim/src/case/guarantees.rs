@@ -8,12 +8,14 @@ use checkers::wording::{self, counted};
 use super::report::{Report, only_simulated};
 use super::timing::BEYOND_TIMING;
 use super::verdict::Verdict;
+use crate::faults::shortage::Shortage;
 use crate::faults::timeline::EventKind;
 
 /// The guarantees of a run. Each is named after its checker.
 pub(crate) struct Guarantees<'a> {
     report: &'a Report,
     pub(crate) evidence: Evidence,
+    pub(crate) shortage: Option<Shortage>,
 }
 
 impl<'a> Guarantees<'a> {
@@ -21,6 +23,7 @@ impl<'a> Guarantees<'a> {
         Guarantees {
             report,
             evidence: report.evidence(),
+            shortage: Shortage::of(&report.timeline.events),
         }
     }
 
@@ -38,6 +41,11 @@ impl<'a> Guarantees<'a> {
         }
         if self.report.is_real() && only_simulated::CHECKERS.contains(&checker) {
             return Verdict::NotChecked("only the simulator can observe it".into());
+        }
+        if let Some(shortage) = self.shortage
+            && shortage.suspends(checker)
+        {
+            return Verdict::NotChecked(shortage.describe());
         }
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
         if matches!(checker, "majority progress" | "certificate progress") {

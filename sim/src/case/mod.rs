@@ -40,9 +40,13 @@ use crate::case::report::Report;
 use crate::case::settings::NodeSettings;
 use crate::case::timing::OwnTiming;
 use crate::case::verdict::Verdict;
+use crate::faults::moments::Moments;
+use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
 use crate::program::ProgramSpec;
+use crate::support::followed_seal::SealChoice;
 use crate::support::rng::{PerMillion, Rng};
+use crate::support::trace::Origin;
 use crate::trade::Trade;
 use crate::workload::Mix;
 
@@ -89,6 +93,8 @@ pub(crate) struct RunSpec {
     pub(crate) settings: NodeSettings,
     /// The scenario's own meters and PPAs, whose clients replace all others.
     pub(crate) trade: Option<Trade>,
+    /// Which seal of the trade the run reports step by step. That changes no event, so no file has it.
+    pub(crate) follows: Option<SealChoice>,
 }
 
 impl Default for RunSpec {
@@ -115,6 +121,7 @@ impl Default for RunSpec {
             timing: None,
             settings: NodeSettings::Drawn,
             trade: None,
+            follows: None,
         }
     }
 }
@@ -300,6 +307,21 @@ impl RunSpec {
         wrong.collect()
     }
 
+    /// The dishonest nodes, except those that stay honest until their fault `wrong` strikes.
+    pub(crate) fn corrupt_from_start(&self) -> BTreeMap<u64, ByzantineConfig> {
+        let wrong = self.wrong_from_ms();
+        let mut corrupt = self.corrupt.clone();
+        corrupt.retain(|node, _| !wrong.contains_key(node));
+        corrupt
+    }
+
+    /// Those of [`RunSpec::corrupt_from_start`] whose ledgers compute wrongly.
+    pub(crate) fn corrupt_ledgers(&self) -> BTreeSet<u64> {
+        let mut corrupt = self.corrupt_from_start();
+        corrupt.retain(|_, how| how.is_of_ledger());
+        corrupt.into_keys().collect()
+    }
+
     /// The files that the programs and the meters read, which no output may replace.
     pub(crate) fn input_files(&self) -> Vec<PathBuf> {
         let of_programs = self.programs.iter().flat_map(ProgramSpec::input_files);
@@ -311,6 +333,19 @@ impl RunSpec {
     pub(crate) fn print_source_notes(&self) {
         for note in self.trade.iter().flat_map(|trade| &trade.sources.notes) {
             server::errln!("{note}");
+        }
+    }
+
+    pub(crate) fn moments(&self) -> Moments {
+        let of_trade = self.trade.as_ref().map(|trade| trade.sources.moments.clone());
+        of_trade.unwrap_or_default()
+    }
+
+    /// Begins the timeline with the case's day, if it has one; see [`Moments::of`].
+    pub(crate) fn note_day(&self) {
+        let moments = self.moments();
+        if moments.has_day() {
+            timeline::add(0, Origin::World, EventKind::Day(moments));
         }
     }
 

@@ -3,6 +3,8 @@
 use super::RunSpec;
 use super::availability::outage::has_fault_before;
 use super::report::Report;
+use crate::faults::moments::Moments;
+use crate::faults::shortage::Shortage;
 use crate::faults::timeline::{EventKind, Role};
 
 const FOUNDING: &str = "A fault hit the founding of the cluster, before it had its first leader. To test a running cluster, let the fault begin later.";
@@ -14,6 +16,8 @@ impl RunSpec {
     pub(crate) fn notes(&self, report: &Report) -> Vec<String> {
         let of_meters = self.trade.iter().flat_map(|trade| trade.sources.notes.clone());
         let mut notes = Vec::from_iter(of_meters.chain(self.timing_notes()));
+        notes.extend(self.brief_fault_warnings());
+        notes.extend(shortage_note(report));
         if has_disturbed_founding(report) {
             notes.push(FOUNDING.to_owned());
         }
@@ -25,6 +29,32 @@ impl RunSpec {
         }
         notes
     }
+
+    /// Whoever writes `for = "6s"` beside a time of day may well mean virtual seconds.
+    fn brief_fault_warnings(&self) -> Vec<String> {
+        let heartbeat_ms = self.heartbeat_ms();
+        let faults = self.trade.iter().flat_map(|trade| &trade.sources.faults_on_clock);
+        let brief = faults.filter(|fault| fault.virtual_ms < heartbeat_ms);
+        let warnings = brief.map(|fault| {
+            format!(
+                "Warning: the `{}` at {} lasts only {} ms of virtual time, which is less than a heartbeat of {heartbeat_ms} ms, so the nodes \
+                 may not notice it. Its length is on the day's clock, where `15m` is one virtual second.",
+                fault.name, fault.at, fault.virtual_ms
+            )
+        });
+        warnings.collect()
+    }
+}
+
+fn shortage_note(report: &Report) -> Option<String> {
+    let events = &report.timeline.events;
+    let shortage = Shortage::of(events)?;
+    Some(format!(
+        "At {}, {}. With so few, {}, and the guarantees that need them were not checked.",
+        Moments::of(events).at(shortage.from_ms),
+        shortage.describe(),
+        shortage.consequence()
+    ))
 }
 
 fn has_disturbed_founding(report: &Report) -> bool {

@@ -415,10 +415,12 @@ fn parse(
         programs.push(program);
     }
     let mut timed = Vec::new();
+    let mut faults_on_clock = Vec::new();
     for step in &raw.faults {
         let error_here = |what| error_at(step.span().start, what);
         let in_virtual_time = day::to_virtual_step(day.as_ref(), step.get_ref()).map_err(error_here)?;
         let faults = in_virtual_time.read(nodes, &joiners).map_err(error_here)?;
+        faults_on_clock.extend(day::fault_on_clock(step.get_ref(), &in_virtual_time));
         if parties && faults.iter().any(|timed| matches!(timed.fault, Fault::Wrong(_))) {
             return Err(error_here(
                 "`wrong` needs a development cluster; remove `parties`".to_owned(),
@@ -465,6 +467,7 @@ fn parse(
     let test_writes = raw.read_test_writes(&expect).map_err(of_mistake)?;
     if let Some(trade) = &mut trade {
         trade.test_writes = test_writes;
+        trade.sources.faults_on_clock = faults_on_clock;
     }
 
     Ok(RunSpec {
@@ -488,6 +491,7 @@ fn parse(
         timing,
         settings: raw.settings.unwrap_or(settings),
         trade,
+        follows: None,
     })
 }
 

@@ -74,6 +74,7 @@ impl From<&Case> for RunSpec {
             timing: None,
             settings: NodeSettings::Drawn,
             trade: None,
+            follows: None,
         }
     }
 }

@@ -8,6 +8,7 @@ use super::settings::DrawnSetting;
 use super::trade_result::TradeResult;
 use crate::faults::timeline::EventKind;
 use crate::program::ProgramReport;
+use crate::support::followed_seal::FollowedSeal;
 use crate::support::warnings::Warnings;
 
 /// The result of a run.
@@ -18,6 +19,9 @@ pub(crate) struct RunReport {
     /// The exit code and output of each of the scenario's programs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) programs: Vec<ProgramReport>,
+    /// Only if the case [follows](super::RunSpec::follows) a seal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) followed_seal: Option<FollowedSeal>,
     #[serde(skip)]
     pub(crate) deliveries: Deliveries,
     #[serde(skip)]
@@ -54,6 +58,7 @@ impl From<Report> for RunReport {
         RunReport {
             report,
             programs,
+            followed_seal: None,
             deliveries: Deliveries::default(),
             warnings: Warnings::new(),
             trade: None,

@@ -104,6 +104,14 @@ impl RunSpec {
         }
     }
 
+    pub(crate) fn heartbeat_ms(&self) -> u64 {
+        match &self.timing {
+            Some(timing) => timing.0.heartbeat_ms,
+            None if self.is_wide_area() => WIDE_AREA_MS.0,
+            None => Timing::default().heartbeat_ms,
+        }
+    }
+
     /// The number of steps that make a line worse than the cluster's own timing supports.
     pub(crate) fn lines_beyond_timing(&self) -> u64 {
         let is_beyond = |(_, fault): &&(u64, Fault)| match (fault.line_value(), &self.timing) {

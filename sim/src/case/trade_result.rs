@@ -19,11 +19,15 @@ use crate::trade::journal::Journal;
 /// The counter of the bills that the nodes returned at the end.
 const BILLS_READ: &str = "final bills read";
 
+/// The counter of a community's run that ended without bills and without a violation, for want of sound voters.
+pub(crate) const NEVER_BILLED: &str = "never billed";
+
 pub(super) const NO_BILLS: &str = "the trade never got its bills";
 
 impl RunSpec {
     pub(super) fn lacks_bills(&self, report: &Report) -> bool {
-        self.trade.is_some() && !report.counts.contains_key(BILLS_READ)
+        (self.trade.is_some() && !report.counts.contains_key(BILLS_READ))
+            || report.counts.contains_key(NEVER_BILLED)
     }
 
     /// An expected violation ends a run before the bills. A node that may forge the log does so too, even if it never acts.
@@ -126,6 +130,13 @@ impl TradeResult {
 fn corrections(trade: &Trade, history: &History) -> Option<Vec<Correction>> {
     let journals = &history.shown.values().next()?.journals;
 
+    let first_blocks = first_blocks();
+    let correction = |epoch| trade.correction(epoch, first_blocks.get(&epoch).copied(), journals);
+    Some((1..=trade.epochs).filter_map(correction).collect())
+}
+
+/// By epoch: the earliest block in which a client saw it sealed. The run's timeline must still be active.
+pub(crate) fn first_blocks() -> BTreeMap<u64, u64> {
     let mut first_blocks = BTreeMap::new();
     timeline::read_new(&mut 0, |event| {
         if let EventKind::Sealed {
@@ -138,7 +149,5 @@ fn corrections(trade: &Trade, history: &History) -> Option<Vec<Correction>> {
             *first = block.min(*first);
         }
     });
-
-    let correction = |epoch| trade.correction(epoch, first_blocks.get(&epoch).copied(), journals);
-    Some((1..=trade.epochs).filter_map(correction).collect())
+    first_blocks
 }

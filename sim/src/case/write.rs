@@ -60,15 +60,16 @@ impl RunSpec {
             }
         }
         // The fault `wrong` implies its node's entry.
-        let wrong = self.wrong_from_ms();
-        let listed = self.corrupt.iter().filter(|(node, _)| !wrong.contains_key(node));
-        let corrupt = listed.map(|(node, ByzantineConfig { from, what })| {
-            let what = match what {
-                Misbehaviour::Books => String::new(),
-                other => format!(", what = {}", serde_json::json!(other)),
-            };
-            format!("{{ node = {node}, from_entry = {from}{what} }}")
-        });
+        let corrupt = self
+            .corrupt_from_start()
+            .into_iter()
+            .map(|(node, ByzantineConfig { from, what })| {
+                let what = match what {
+                    Misbehaviour::Books => String::new(),
+                    other => format!(", what = {}", serde_json::json!(other)),
+                };
+                format!("{{ node = {node}, from_entry = {from}{what} }}")
+            });
         let corrupt: Vec<String> = corrupt.collect();
         if !corrupt.is_empty() {
             line(format_args!("corrupt = [{}]", corrupt.join(", ")));

@@ -12,9 +12,10 @@ use checkers::Violation;
 use serde_json::{Value, json};
 
 use super::nodes::Nodes;
+use crate::support::latency::POLL_INTERVAL_MS;
 use crate::workload::http::Http;
 
-pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(POLL_INTERVAL_MS);
 /// The timeout of a status request. After it, the node is polled again.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 /// The number of state digests to keep. Nodes are never further apart than this, unless one needs a snapshot.

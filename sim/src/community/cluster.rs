@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use crate::case::RunSpec;
 use crate::env::clock::Time;
 use crate::env::world::World;
+use crate::faults::timeline;
 use crate::support::rng::Rng;
 use crate::workload::Options;
 use crate::workload::admin::Admin;
@@ -30,19 +31,13 @@ pub(super) struct Cluster {
     abandoned: RefCell<BTreeMap<u64, u64>>,
 }
 
-/// Returns the nodes whose ledgers compute wrongly.
-pub(super) fn corrupt_ledgers(case: &RunSpec) -> BTreeSet<u64> {
-    let corrupt = case.corrupt.iter().filter(|(_, how)| how.is_of_ledger());
-    corrupt.map(|(node, _)| *node).collect()
-}
-
 impl Cluster {
     pub(super) fn new(case: &RunSpec) -> Self {
         Cluster {
             roster: Roster::new(case.nodes, case.plan().orders().len()),
             history: Arc::default(),
             services: Arc::default(),
-            faulty: RefCell::new(corrupt_ledgers(case)),
+            faulty: RefCell::new(case.corrupt_ledgers()),
             abandoned: RefCell::default(),
         }
     }
@@ -52,6 +47,7 @@ impl Cluster {
         let now = world.now_ms();
         let mut faulty = self.faulty.borrow_mut();
         faulty.extend(world.damaged_nodes());
+        faulty.extend(timeline::wrong_nodes());
         let given_up = faulty.iter().filter(|_| now >= world.quiet_from_ms());
         for node in self.roster.lock().left.iter().chain(given_up) {
             self.abandoned.borrow_mut().entry(*node).or_insert(now);

@@ -16,13 +16,13 @@ use study::{Replay, SealFigures};
 
 use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
-use super::cluster::corrupt_ledgers;
 use super::costs::{Costs, SealedEpoch};
 use super::fault_free_cache::FaultFreeCache;
 use super::market::clearings::Clearing;
 use super::sites::RunningSites;
 use crate::case::report::Report;
 use crate::case::run_report::RunReport;
+use crate::case::trade_result::NEVER_BILLED;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
 use crate::faults::Fault;
@@ -218,13 +218,11 @@ fn simulate(
     let origin_ms = clock.origin_ms().unwrap_or(0);
     let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
     let plan = case.plan();
-    let roster = Arc::clone(&shared.cluster.roster);
-    let mut observer = Observer::new(plan.damaged(), corrupt_ledgers(case), Arc::clone(&view), roster);
+    let mut observer = Observer::of_case(case, &view, &shared.cluster.roster);
     for (node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
         observer.watch.distrust_signer(*node);
     }
     observer.origin_ms = origin_ms;
-    observer.dishonest = case.corrupt.keys().copied().collect();
     let leader_view = Arc::clone(&view);
     let client_state = (Rc::new(scenario.clone()), Rc::clone(shared));
     let change_view = Arc::clone(&view);
@@ -277,6 +275,7 @@ fn simulate(
     // By log index: when a node first had that block or a later one.
     let mut created_ms = BTreeMap::new();
     let mut failure = None;
+    let mut lacks_signers = false;
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
         world.step()?;
         let now = world.now_ms();
@@ -303,6 +302,9 @@ fn simulate(
         }
         if let Some(why) = world.clients_failed() {
             failure = Some(("answers", why));
+        } else if now > limit_ms && !observer.has_sound_quorum() {
+            lacks_signers = true;
+            break;
         } else if now > limit_ms {
             let what = format!(
                 "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
@@ -370,6 +372,9 @@ fn simulate(
             );
         }
         None => report.end_early(&["agreement", "books", "durability", "liveness"]),
+    }
+    if lacks_signers {
+        report.count(NEVER_BILLED, 1);
     }
     report.count("rules", view.lock().rules());
     report.violations = std::mem::take(&mut view.lock().violations);

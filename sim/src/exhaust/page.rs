@@ -31,6 +31,15 @@ With <b>refuse12</b>, node 2 refuses connections from node 1. Two nodes that ref
 
 const ARROW: &str = r#"<svg class="defs"><marker id="arrow" viewBox="0 0 6 6" refX="5" refY="3" markerWidth="5" markerHeight="5" orient="auto"><path d="M0 0L6 3L0 6z"/></marker></svg>"#;
 
+/// The start of a page, up to its body's content. The title must be escaped.
+pub(super) fn head(title: &str, style: &str) -> String {
+    format!(
+        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <title>{title}</title>\n<style>\n{style}</style>\n</head>\n<body>"
+    )
+}
+
 pub(super) fn render(summary: &Summary<'_>) -> String {
     let title = escaped(&summary.title());
     let (heading, worst) = summary.worst();
@@ -47,11 +56,7 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
     let has_refusals = summary.runs.iter().any(|run| !run.topology.refused.is_empty());
     let more_legend = if has_refusals { LEGEND_OF_REFUSALS } else { "" };
     [
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">".to_owned(),
-        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">".to_owned(),
-        format!(
-            "<title>{title}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n{ARROW}\n<h1>{title}</h1>"
-        ),
+        format!("{}\n{ARROW}\n<h1>{title}</h1>", head(&title, STYLE)),
         format!(
             "<p><b class=\"{}\">{}</b></p>",
             if summary.is_ok() { "good" } else { "bad" },
@@ -65,7 +70,7 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
         format!(
             "<div class=\"results\">{}{}</div>",
             section("Agreement", &summary.agreement()),
-            section(heading, &worst.lines())
+            section(heading, &worst.lines(&summary.template.moments()))
         ),
         format!("<ul>{}</ul>\n{LEGEND}{more_legend}", String::from_iter(failures)),
         format!(

@@ -10,6 +10,7 @@ use crate::case::settings;
 use crate::case::timing::{ClusterFile, limits_percent};
 use crate::case::{Expect, RunSpec};
 use crate::community;
+use crate::faults::moments::Moments;
 use crate::faults::{Fault, LineProperty};
 use crate::harness::cluster::ClusterSetup;
 use crate::trade::Trade;
@@ -79,7 +80,7 @@ impl Template {
         };
         let given = match file {
             Some(file) if community::is_scenario(file) => {
-                let what = "a scenario with a [community] can't be run in every topology; expected one with meters, a [workload] or a [[program]]";
+                let what = "a scenario with a [community] can't be run by `exhaust`; expected one with meters, a [workload] or a [[program]]";
                 return Err(invalid(what.to_owned()));
             }
             Some(file) => RunSpec::load_with(file, None, parameters),
@@ -122,7 +123,7 @@ impl Template {
             .expect
             .iter()
             .filter(|expect| matches!(expect, Expect::Community(_)));
-        let mut case = RunSpec {
+        let case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),
             nodes,
@@ -139,9 +140,6 @@ impl Template {
             expect: of_trade.cloned().collect(),
             ..RunSpec::default()
         };
-        if let Some(trade) = &mut case.trade {
-            trade.test_writes.get_or_insert(true);
-        }
 
         let has_faults = !given.steps.is_empty()
             || !given.corrupt.is_empty()
@@ -179,6 +177,12 @@ impl Template {
             0
         };
         (start_ms, start_ms + settled_ms.max(own_ms))
+    }
+
+    /// A trade's day begins with the topology.
+    pub(super) fn moments(&self) -> Moments {
+        let (start_ms, _) = self.held_ms();
+        self.case.moments().starting_at(start_ms)
     }
 
     /// [`DEGRADED_MS`] under the case's timing.
@@ -223,6 +227,7 @@ impl Template {
         }
         if let Some(trade) = &mut case.trade {
             trade.start_at(start_ms);
+            trade.test_writes.get_or_insert(true);
         }
         case.expect.insert(0, Expect::Leads(LEADER, start_ms - 1));
         case.title = format!("{} in the topology {}", self.case.title, topology.name());

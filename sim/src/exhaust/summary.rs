@@ -76,15 +76,13 @@ impl Run {
     /// Judges a child's report. `file` is where the scenario is to be written if it failed.
     pub(super) fn new(template: &Template, topology: Topology, outcome: CaseOutcome, file: PathBuf) -> Run {
         let (start_ms, end_ms) = template.held_ms();
+        let failure = outcome.failure();
         let mut periods = outcome.lasting.into_iter();
         let period = periods.find(|period| period.from_ms < end_ms && period.until_ms > start_ms);
         let compared = outcome.agreement.unwrap_or_default();
         let from_ms = period.as_ref().map(|period| period.from_ms);
         let held = compared.lasting.iter().find(|held| Some(held.from_ms) == from_ms);
         let delivered_wh = held.map_or(0, |held| held.delivered_wh);
-        let violation = outcome.outcome.violations.first();
-        let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
-        let failure = violation.or(outcome.unmet.into_iter().next());
         let lack = if failure.is_some() {
             None
         } else if template.case().trade.is_some() {
@@ -396,7 +394,11 @@ impl fmt::Display for Summary<'_> {
         writeln!(f, "\nAgreement\n  {}\n", self.agreement().join("\n  "))?;
         let (heading, worst) = self.worst();
         if worst != Worst::default() {
-            writeln!(f, "{heading}\n  {}\n", worst.lines().join("\n  "))?;
+            writeln!(
+                f,
+                "{heading}\n  {}\n",
+                worst.lines(&self.template.moments()).join("\n  ")
+            )?;
         }
         for (topology, why, _) in self.failures().take(MAX_FAILURES) {
             writeln!(f, "  ✗ {}: {why}", topology.name())?;

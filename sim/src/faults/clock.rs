@@ -15,7 +15,7 @@ const DAY_MS: u64 = DAY_MINUTES * 60_000;
 const SETUP_MS: u64 = 3_000;
 
 /// The simulated quarter-hours.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Clock {
     /// The number of the first epoch.
     first: u64,
@@ -221,6 +221,22 @@ impl Clock {
         } else {
             minute
         })
+    }
+
+    /// What the clock of a single day shows at a virtual time within it, with the seconds unless they are 0.
+    pub(super) fn exact_time(&self, virtual_ms: u64) -> String {
+        // A time was rounded down to a virtual millisecond, so that millisecond's last instant gives it back.
+        let elapsed_s = (self.to_community(virtual_ms + 1 - self.span_ms().start) - 1) / 1_000;
+        let quarter_s = QUARTER_MS / 1_000;
+        let Some(start) = self.minutes.get((elapsed_s / quarter_s) as usize) else {
+            return time(self.end_minute());
+        };
+
+        let minute = time(start + elapsed_s % quarter_s / 60);
+        match elapsed_s % 60 {
+            0 => minute,
+            second => format!("{minute}:{second:02}"),
+        }
     }
 }
 

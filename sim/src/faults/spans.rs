@@ -6,7 +6,7 @@ use std::ops::Range;
 use checkers::wording::{list, nodes};
 
 use super::timeline::{Event, EventKind, Timeline};
-use super::{BLINK_MS, Fault, LinkKind, STRAND_HEALS_MS};
+use super::{BLINK_MS, Fault, LineProperty, LinkKind, STRAND_HEALS_MS};
 use crate::support::trace::Origin;
 
 /// Faults that began and ended together.
@@ -153,10 +153,19 @@ impl Timeline {
             Fault::Ring | Fault::Shatter | Fault::Bridge(_) | Fault::HangLeader(_) | Fault::TunnelMtu(..) => {
                 true
             }
-            Fault::Clock(..) => false,
+            // A node works over a long, lossy or narrow line. These often last for the whole run, and no deadline could then be missed.
+            Fault::Line(
+                _,
+                LineProperty::RoundTrip | LineProperty::PacketLoss | LineProperty::Bandwidth,
+                _,
+            )
+            | Fault::Link(.., LinkKind::Slow | LinkKind::Delayed(_) | LinkKind::Lossy)
+            | Fault::Clock(..)
+            | Fault::Refuse(..) => false,
             _ => fault.undone_by().is_some() && fault.nodes().contains(&node),
         };
-        let named = self.periods().into_iter().filter(|(_, fault)| hinders(fault));
+        let periods = self.periods();
+        let named = periods.iter().filter(|(_, fault)| hinders(fault));
 
         // These also cover the faults that name other nodes, or none.
         let observed = self.of(node).filter_map(|event| match event.what {
@@ -165,9 +174,33 @@ impl Timeline {
             _ => None,
         });
 
-        let last_ms = named.map(|(lasts, _)| lasts.end).chain(observed).max();
+        let last_ms = named
+            .map(|(lasts, _)| lasts.end)
+            .chain(observed)
+            .chain(mutual_refusals_until_ms(&periods, node))
+            .max();
         last_ms.unwrap_or(0).min(self.quiet_ms().unwrap_or(u64::MAX))
     }
+}
+
+/// When a node and a peer last refused each other's connections, which leaves them without a link.
+fn mutual_refusals_until_ms(periods: &[(Range<u64>, &Fault)], node: u64) -> Option<u64> {
+    let mut until_ms = None;
+    for (outbound, fault) in periods {
+        let Fault::Refuse(from, peer) = **fault else {
+            continue;
+        };
+        for (inbound, other) in periods {
+            let end_ms = outbound.end.min(inbound.end);
+            if from == node
+                && **other == Fault::Refuse(peer, node)
+                && outbound.start.max(inbound.start) < end_ms
+            {
+                until_ms = until_ms.max(Some(end_ms));
+            }
+        }
+    }
+    until_ms
 }
 
 /// Whether an event ends an earlier fault.
@@ -194,6 +227,31 @@ fn ends(event: &Event, fault: &Fault) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_fault_that_keeps_a_node_from_following_postpones_its_deadline() {
+        let line = |property| vec![Fault::Line(2, property, 300)];
+        for (faults, until_ms) in [
+            (line(LineProperty::RoundTrip), 0),
+            (line(LineProperty::PacketLoss), 0),
+            (line(LineProperty::Bandwidth), 0),
+            (vec![Fault::Link(1, 2, LinkKind::Delayed(20))], 0),
+            (vec![Fault::Refuse(1, 2), Fault::Refuse(2, 3)], 0),
+            (vec![Fault::Refuse(1, 3), Fault::Refuse(3, 1)], 0),
+            (vec![Fault::Refuse(1, 2), Fault::Refuse(2, 1)], 100),
+            (line(LineProperty::Mtu), 100),
+            (vec![Fault::Cut(1, 2)], 100),
+        ] {
+            let begun = faults.iter().map(|fault| (10, EventKind::Fault(fault.clone())));
+            let events = begun.chain([(100, EventKind::Quiet)]);
+            let who = Origin::World;
+            let timeline = Timeline {
+                events: events.map(|(at_ms, what)| Event { at_ms, who, what }).collect(),
+                begun: Vec::new(),
+            };
+            assert_eq!(timeline.hindered_until_ms(2), until_ms, "{faults:?}");
+        }
+    }
 
     #[test]
     fn a_fault_lasts_until_its_ending_or_the_final_checks() {

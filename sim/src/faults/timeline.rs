@@ -11,6 +11,7 @@ use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
 
 use crate::faults::Fault;
+use crate::faults::moments::Moments;
 use crate::support::program_report::ProgramReport;
 use crate::support::trace::{self, Origin};
 
@@ -120,6 +121,12 @@ pub enum EventKind {
     /// A node confirms a trade's meter values of one epoch.
     #[doc(hidden)]
     ValuesConfirmed { epoch: u64, due_ms: u64, count: usize },
+    /// Faults leave too few `sound` voters for a certificate, or there are enough again.
+    #[doc(hidden)]
+    SoundVoters { sound: usize, voters: usize },
+    /// The first event of a run with a `day`: how reports give its moments.
+    #[doc(hidden)]
+    Day(Moments),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.
@@ -277,6 +284,13 @@ impl Timeline {
         self.of(node).any(|event| event.what == EventKind::Misbehaves)
     }
 
+    pub(crate) fn first_alarm_ms(&self, node: u64) -> Option<u64> {
+        let alarm = self
+            .of(node)
+            .find(|event| matches!(event.what, EventKind::Alarm(_)));
+        alarm.map(|event| event.at_ms)
+    }
+
     /// The events of a node.
     pub fn of(&self, node: u64) -> impl Iterator<Item = &Event> {
         self.events
@@ -343,15 +357,19 @@ pub fn cuts(events: &[Event]) -> Vec<Cut> {
 
 thread_local! {
     static CURRENT: RefCell<Option<Timeline>> = const { RefCell::new(None) };
+    /// See [`wrong_nodes`]. Clients ask before every request, which is too often to search the events.
+    static WRONG: RefCell<BTreeSet<u64>> = const { RefCell::new(BTreeSet::new()) };
 }
 
 /// Starts a timeline on this thread, replacing any other.
 pub fn begin() {
     CURRENT.with(|current| *current.borrow_mut() = Some(Timeline::default()));
+    WRONG.take();
 }
 
 /// Ends the timeline of this thread.
 pub fn end() -> Timeline {
+    WRONG.take();
     CURRENT
         .with(|current| current.borrow_mut().take())
         .unwrap_or_default()
@@ -380,9 +398,17 @@ pub(crate) fn add(at_ms: u64, who: Origin, what: EventKind) {
             if let (Origin::Node(node), EventKind::Up) = (who, &what) {
                 timeline.begun.push((node, at_ms));
             }
+            if let EventKind::Fault(Fault::Wrong(node)) = what {
+                WRONG.with_borrow_mut(|wrong| wrong.insert(node));
+            }
             timeline.events.push(Event { at_ms, who, what });
         }
     });
+}
+
+/// The nodes that [`Fault::Wrong`] has struck so far.
+pub(crate) fn wrong_nodes() -> BTreeSet<u64> {
+    WRONG.with_borrow(Clone::clone)
 }
 
 /// Returns the leader that the `nth` occurrence of a [`Fault::OnLeader`] found, counting from 0, if it has found one yet.

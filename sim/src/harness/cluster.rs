@@ -108,10 +108,10 @@ pub type Shared = Arc<Mutex<ClusterView>>;
 
 /// Gives programs the gateways of the nodes whose ledgers compute correctly.
 pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::program::Gateways {
-    let corrupt = case.corrupt.clone();
+    let corrupt = case.corrupt_ledgers();
     let view = Arc::clone(view);
     Rc::new(move |node| {
-        if corrupt.get(&node).is_some_and(ByzantineConfig::is_of_ledger) {
+        if corrupt.contains(&node) || timeline::wrong_nodes().contains(&node) {
             return None;
         }
         view.lock().gateway(node).cloned()

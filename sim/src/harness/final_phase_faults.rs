@@ -59,7 +59,6 @@ impl FinalPhaseFaults {
         let mut absence = Rng::fork(seed, "absence");
         let keeps_one_down = can_spare_a_node && absence.chance(PerMillion::percent(50));
         let away = keeps_one_down.then(|| absence.within(1..=nodes));
-        roster.lock().away = away;
 
         FinalPhaseFaults {
             away,
@@ -88,6 +87,14 @@ impl FinalPhaseFaults {
     fn keep_node_down(&mut self, world: &mut World) {
         let Some(node) = self.away else { return };
         let now = world.now_ms();
+
+        // Whether a node is kept down depends on all planned faults, so the clients learn of it only just before those end.
+        if now + 1 == world.quiet_from_ms() {
+            self.roster.lock().away = Some(node);
+        }
+        if now < world.quiet_from_ms() {
+            return;
+        }
 
         // A restart that was under way when the faults ended brings the node up once more.
         let is_up = world

@@ -17,3 +17,4 @@ pub(crate) mod product;
 pub mod raft_only;
 pub mod run;
 pub mod scenario;
+mod seal_follower;

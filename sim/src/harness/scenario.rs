@@ -3,7 +3,6 @@
 //! A run has three phases: the planned faults, the clients' final checks, and the checks that need the whole log and history. A violation
 //! ends the first two early, but the third still runs on what happened until then. A case with a forged log has only the first.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
@@ -29,6 +28,7 @@ use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::{CorrectableEpochs, Observer};
+use crate::harness::seal_follower::SealFollower;
 use crate::program::{self, Programs};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
@@ -101,6 +101,9 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     if let Some(own) = &run.trade {
         result.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut result.report);
     }
+    if let (Some(follower), Some(trade)) = (&run.follower, &case.trade) {
+        result.followed_seal = follower.finish(trade, &run.history.lock());
+    }
     run.check_encryption();
     run.count_coverage();
     run.conclude(&mut result.report);
@@ -117,6 +120,7 @@ struct Run<'a> {
     observer: Observer,
     rest: Rest,
     dishonest: Dishonest,
+    follower: Option<SealFollower>,
     case: &'a RunSpec,
     trade: Option<workload::OwnTrade>,
     /// Virtual time after the last fault within which the clients must finish.
@@ -132,6 +136,7 @@ struct Run<'a> {
 impl<'a> Run<'a> {
     /// Creates the checkers and starts the nodes and the clients.
     fn set_up(case: &'a RunSpec) -> io::Result<Self> {
+        case.note_day();
         let seed = case.seed;
         let nodes = case.nodes;
         let view: Arc<Mutex<ClusterView>> = Arc::default();
@@ -139,7 +144,7 @@ impl<'a> Run<'a> {
         let services: Arc<Mutex<Services>> = Arc::default();
         let plan = case.plan();
         let roster = Roster::new(nodes, plan.orders().len());
-        let mut observer = new_observer(case, &plan, &view, &roster);
+        let mut observer = new_observer(case, &view, &roster);
         let setup = ClusterSetup::of(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
         observer.correctable = CorrectableEpochs::new(setup.retention.policy(&setup.cluster.archive));
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
@@ -218,6 +223,7 @@ impl<'a> Run<'a> {
             observer,
             rest,
             dishonest: Dishonest::new(case),
+            follower: case.follows.map(SealFollower::begin),
             case,
             trade,
             time_limit_ms,
@@ -248,6 +254,9 @@ impl<'a> Run<'a> {
             }
 
             self.observer.look(&self.world);
+            if let Some(follower) = &mut self.follower {
+                follower.look(&self.world);
+            }
             let found = self.dishonest.look(&self.world, &self.view.lock());
             self.view.lock().violations.extend(found);
 
@@ -258,8 +267,11 @@ impl<'a> Run<'a> {
             if !at_rest && self.history.lock().phase == workload::AT_REST {
                 at_rest = true;
                 self.time_limit_ms += READ_STATE_MS;
-                self.observer
-                    .look_left_alone(&self.world, &self.setup.cluster.log);
+                // A snapshot needs a certificate.
+                if self.observer.has_sound_quorum() {
+                    self.observer
+                        .look_left_alone(&self.world, &self.setup.cluster.log);
+                }
             }
 
             if self.violation_ends_run(expected_checkers) {
@@ -305,7 +317,8 @@ impl<'a> Run<'a> {
 
     /// Checks the disks and memory of the idle nodes, if the clients' final checks passed.
     fn check_at_rest(&mut self) {
-        if self.world.clients_done() && self.world.clients_failed().is_none() && !self.case.parties {
+        let has_passed = self.world.clients_done() && self.world.clients_failed().is_none();
+        if has_passed && !self.case.parties && self.observer.has_sound_quorum() {
             self.observer.look_at_rest(&self.world, &self.setup.cluster);
         }
     }
@@ -382,6 +395,9 @@ impl<'a> Run<'a> {
         trace::enter(at_ms, Origin::World);
 
         let mut observer = self.observer;
+        // The final checks of several parties can't go on without certificates, but the others can.
+        let must_finish =
+            observer.has_sound_quorum() || (observer.has_sound_majority() && !self.case.parties);
         if observer.broken_links > 0 {
             report.count("a node named its broken link", observer.broken_links);
         }
@@ -425,7 +441,7 @@ impl<'a> Run<'a> {
             )),
             None => None,
         };
-        if let Some(what) = liveness {
+        if must_finish && let Some(what) = liveness {
             report.violations.push(Violation {
                 at_ms,
                 checker: "liveness",
@@ -440,28 +456,11 @@ impl<'a> Run<'a> {
     }
 }
 
-/// The nodes whose ledgers compute wrongly.
-fn corrupt_ledgers(case: &RunSpec) -> BTreeSet<u64> {
-    let corrupt = case.corrupt.iter().filter(|(_, how)| how.is_of_ledger());
-    corrupt.map(|(node, _)| *node).collect()
-}
-
-/// Creates the observer, and tells it which nodes are damaged or dishonest.
-fn new_observer(
-    case: &RunSpec,
-    plan: &Plan,
-    view: &Arc<Mutex<ClusterView>>,
-    roster: &roster::Shared,
-) -> Observer {
-    let mut observer = Observer::new(
-        plan.damaged(),
-        corrupt_ledgers(case),
-        Arc::clone(view),
-        Arc::clone(roster),
-    );
+/// Creates the observer, and tells it which nodes are dishonest.
+fn new_observer(case: &RunSpec, view: &Arc<Mutex<ClusterView>>, roster: &roster::Shared) -> Observer {
+    let mut observer = Observer::of_case(case, view, roster);
     observer.grace_ms = case.grace_ms();
     observer.timing = case.timing;
-    observer.dishonest = case.corrupt.keys().copied().collect();
 
     // Of the dishonest nodes with a correct ledger, only those that forge snapshots are still trusted to sign.
     for (&node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
@@ -487,7 +486,6 @@ fn workload_options(
     let keeps_voters =
         |(_, order): &(u64, Fault)| matches!(order.effect(), Fault::Snapshot(_) | Fault::Transfer(_));
     let survives_power_loss = plan.at_risk().is_empty() && case.nodes >= 3;
-    let corrupt_ledgers = corrupt_ledgers(case);
 
     workload::Options {
         seed: case.seed,
@@ -504,8 +502,8 @@ fn workload_options(
         roster,
         mix: case.mix,
         mute: case.mute.clone(),
-        excused: &plan.damaged() | &corrupt_ledgers,
-        distrusted: corrupt_ledgers,
+        excused: case.corrupt_ledgers(),
+        distrusted: case.corrupt_ledgers(),
     }
 }
 

@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use checkers::wording::nodes;
 use serde::{Deserialize, Serialize};
 
+use crate::faults::moments::{Moments, seconds};
+
 /// The names of the kinds of [`Wait`].
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
@@ -36,19 +38,20 @@ impl Wait {
         let ms = until_ms - from_ms;
         Wait { ms, from_ms, ongoing }
     }
+
+    fn describe(self, moments: &Moments) -> String {
+        format!("{}, {}", seconds(self.ms), self.period(moments))
+    }
+
+    fn period(self, moments: &Moments) -> String {
+        let until = if self.ongoing { " to the end" } else { "" };
+        format!("from {}{until}", moments.at(self.from_ms))
+    }
 }
 
 /// The first of the longest waits.
 pub(crate) fn longest(waits: &[Wait]) -> Option<Wait> {
     waits.iter().copied().min_by_key(|wait| Reverse(wait.ms))
-}
-
-impl std::fmt::Display for Wait {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let [length, from] = [self.ms, self.from_ms].map(|ms| format!("{}.{:03} s", ms / 1_000, ms % 1_000));
-        let until = if self.ongoing { " to the end" } else { "" };
-        write!(f, "{length}, from {from}{until}")
-    }
 }
 
 /// A time in which one node confirmed none of its clients' writes.
@@ -85,17 +88,17 @@ pub(crate) struct Availability {
     pub(crate) longest_certificate_wait: Option<Wait>,
     pub(crate) elections: u64,
     pub(crate) commonest_warning: Option<Warning>,
-    /// Whether the run didn't collect the nodes' warnings.
+    /// Whether the nodes were real processes. Their warnings aren't collected, and polls measure the wait for their certificates.
     #[serde(skip)]
-    pub(crate) ignores_warnings: bool,
+    pub(crate) is_real: bool,
 }
 
 impl Availability {
     /// One line for each figure that was measured.
-    pub(crate) fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
         let mut lines = Vec::new();
         let outage = outage_name(self.test_writes);
-        match self.longest_outage {
+        match self.longest_outage.map(|wait| wait.describe(moments)) {
             _ if self.is_of_trade && !self.test_writes => lines.push(NOT_MEASURED.to_owned()),
             Some(wait) if self.outage_nodes.is_empty() => lines.push(format!("{outage}: {wait}")),
             Some(wait) => lines.push(format!(
@@ -110,11 +113,18 @@ impl Availability {
 
         if let Some(WaitAtNode { node, wait }) = self.longest_cut_off_wait {
             lines.push(format!(
-                "longest wait at a node that was cut off or down: {wait}, at n{node}"
+                "longest wait at a node that was cut off or down: {}, at n{node}",
+                wait.describe(moments)
             ));
         }
-        if let Some(wait) = self.longest_certificate_wait {
-            lines.push(format!("{CERTIFICATE}: {wait}"));
+        match self.longest_certificate_wait {
+            Some(wait) if self.is_real => lines.push(format!(
+                "{CERTIFICATE}: up to {} ms, {}",
+                wait.ms,
+                wait.period(moments)
+            )),
+            Some(wait) => lines.push(format!("{CERTIFICATE}: {}", wait.describe(moments))),
+            None => {}
         }
 
         lines.push(format!("elections, including the first: {}", self.elections));
@@ -123,7 +133,7 @@ impl Availability {
             lines.push(format!(
                 "most frequent warning in the nodes' logs: {message} ({count} ×)"
             ));
-        } else if !self.ignores_warnings {
+        } else if !self.is_real {
             lines.push("the nodes logged no warning".to_owned());
         }
         lines
@@ -171,19 +181,23 @@ impl Worst {
     }
 
     /// One line for each kind of wait that some run had.
-    pub(crate) fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
         let mut lines = Vec::new();
         if self.is_of_trade && !self.test_writes {
             lines.push(NOT_MEASURED.to_owned());
         } else if let Some(WaitOfRun { run, wait }) = &self.longest_outage {
-            lines.push(format!("{}: {wait}, in {run}", outage_name(self.test_writes)));
+            lines.push(format!(
+                "{}: {}, in {run}",
+                outage_name(self.test_writes),
+                wait.describe(moments)
+            ));
             if self.test_writes {
                 lines.push(TEST_WRITES.to_owned());
             }
         }
 
         if let Some(WaitOfRun { run, wait }) = &self.longest_certificate_wait {
-            lines.push(format!("{CERTIFICATE}: {wait}, in {run}"));
+            lines.push(format!("{CERTIFICATE}: {}, in {run}", wait.describe(moments)));
         }
         lines
     }
@@ -214,7 +228,7 @@ mod tests {
                 );
             }
             assert_eq!(
-                worst.lines(),
+                worst.lines(&Moments::default()),
                 [format!("{OWN_CLIENTS}: 0.009 s, from 1.000 s to the end, in b")]
             );
         }

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::support::availability::Availability;
+use crate::support::followed_seal::FollowedSeal;
 use crate::support::latency::Latency;
 use crate::support::program_report::OutputLine;
 use crate::support::watchdog;
@@ -103,6 +104,7 @@ pub(crate) struct CaseOutcome {
     pub(crate) notes: Vec<String>,
     pub(crate) nodes_agree: Option<bool>,
     pub(crate) agreement: Option<Compared>,
+    pub(crate) followed_seal: Option<FollowedSeal>,
 }
 
 /// What a run compared.
@@ -122,6 +124,13 @@ pub(crate) struct LastingDeliveries {
 }
 
 impl CaseOutcome {
+    /// The first violation, or else the first unmet expectation.
+    pub(crate) fn failure(&self) -> Option<String> {
+        let violation = self.outcome.violations.first();
+        let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
+        violation.or_else(|| self.unmet.first().cloned())
+    }
+
     /// The verdicts on the file's expectations, in their order.
     pub(crate) fn judgements(&self) -> impl Iterator<Item = Judgement> {
         self.expectations.iter().skip(1).cloned()

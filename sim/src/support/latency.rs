@@ -2,6 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The interval at which real processes are asked for their blocks and certificates.
+pub(crate) const POLL_INTERVAL_MS: u64 = 100;
+
+/// The longest that a wait can have lasted whose start and end were seen by polls this far apart, in whole intervals.
+pub(crate) fn polled_bound_ms(seen_ms: u64) -> u64 {
+    (seen_ms / POLL_INTERVAL_MS + 1) * POLL_INTERVAL_MS
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Distribution {
     pub(crate) count: usize,
@@ -10,6 +18,9 @@ pub(crate) struct Distribution {
     pub(crate) p95_ms: Option<u64>,
     /// In ascending order. The percentiles of several runs can only be computed from these.
     samples_ms: Vec<u64>,
+    /// If polls measured the samples: their interval. Each sample is then an upper bound; see [`polled_bound_ms`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    resolution_ms: Option<u64>,
 }
 
 impl FromIterator<u64> for Distribution {
@@ -27,16 +38,30 @@ impl FromIterator<u64> for Distribution {
             median_ms: percentile(50),
             p95_ms: percentile(95),
             samples_ms,
+            resolution_ms: None,
         }
     }
 }
 
 impl Distribution {
+    /// The same waits, given no finer than polls can measure them.
+    pub(crate) fn polled(self) -> Self {
+        Distribution {
+            resolution_ms: Some(POLL_INTERVAL_MS),
+            ..self.samples_ms.into_iter().map(polled_bound_ms).collect()
+        }
+    }
+
     fn line(&self, what: &str) -> Option<String> {
-        Some(format!(
-            "{what}: median {} ms, 95th percentile {} ms, of {}",
-            self.median_ms?, self.p95_ms?, self.count
-        ))
+        let median_ms = self.median_ms?;
+        let p95_ms = self.p95_ms?;
+        let count = self.count;
+        Some(match self.resolution_ms {
+            None => format!("{what}: median {median_ms} ms, 95th percentile {p95_ms} ms, of {count}"),
+            Some(ms) => format!(
+                "{what}: median up to {median_ms} ms, 95th percentile up to {p95_ms} ms, of {count}; the nodes were polled every {ms} ms"
+            ),
+        })
     }
 }
 
@@ -77,6 +102,16 @@ impl Latency {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn polled_waits_are_given_as_bounds_in_whole_intervals() {
+        let polled = Distribution::from_iter([0, 0, 103]).polled();
+        assert_eq!(polled.samples_ms, [100, 100, 200]);
+        assert_eq!(
+            polled.line("certificates").unwrap(),
+            "certificates: median up to 100 ms, 95th percentile up to 200 ms, of 3; the nodes were polled every 100 ms"
+        );
+    }
 
     #[test]
     fn a_percentile_is_the_sample_whose_rank_is_rounded_up() {

@@ -3,6 +3,7 @@
 pub(crate) mod availability;
 pub(crate) mod cargo;
 pub mod child;
+pub(crate) mod followed_seal;
 pub(crate) mod history_file;
 pub(crate) mod latency;
 pub(crate) mod output;

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 use crate::case::report::PROMISE_COUNTERS;
+use crate::faults::moments::Moments;
 use crate::faults::syntax;
 use crate::support::availability::Worst;
 use crate::support::child::{self, Outcome};
@@ -185,7 +186,7 @@ impl fmt::Display for Exploration {
             writeln!(f, "  {heading}: {}", self.unreached.join(", "))?;
         }
         self.worst
-            .lines()
+            .lines(&Moments::default())
             .iter()
             .try_for_each(|line| writeln!(f, "{line}"))?;
         for failed in &self.failed {

@@ -11,6 +11,7 @@ use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
 use crate::case::settings;
 use crate::case::verdict::Verdict;
+use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::support::latency::Latency;
 use crate::support::trace::Origin;
@@ -42,7 +43,7 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
     let lists_faults = detail != Detail::Brief;
     let tables = assessment.agreement.iter().filter(|_| lists_faults);
     let mut agreement = agreement_summary(assessment);
-    agreement.extend(tables.flat_map(agreement_tables));
+    agreement.extend(tables.flat_map(|agreement| agreement_tables(assessment, agreement)));
     let sections = [
         (
             SETTINGS,
@@ -71,7 +72,7 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
             },
         ),
         ("Agreement", agreement),
-        (AVAILABILITY, assessment.availability.lines()),
+        (AVAILABILITY, assessment.availability.lines(&assessment.moments)),
         (LATENCY, latency(assessment)),
         (
             "Faults that never struck",
@@ -79,7 +80,7 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
                 .missed
                 .iter()
                 .filter(|_| lists_faults)
-                .map(missed)
+                .map(|fault| missed(fault, &assessment.moments))
                 .collect(),
         ),
         ("Violations", violations(assessment)),
@@ -152,7 +153,7 @@ fn guarantees(assessment: &Assessment) -> Vec<String> {
 }
 
 /// Describes a fault that never struck.
-pub(super) fn missed(missed: &Missed) -> String {
+pub(super) fn missed(missed: &Missed, moments: &Moments) -> String {
     let target = match &missed.nodes[..] {
         [] => String::new(),
         nodes => format!(" of {}", wording::nodes(nodes)),
@@ -160,7 +161,7 @@ pub(super) fn missed(missed: &Missed) -> String {
     format!(
         "{}{target} at {}: {}",
         missed.fault,
-        seconds(missed.at_ms),
+        moments.at(missed.at_ms),
         missed.why
     )
 }
@@ -170,11 +171,11 @@ fn violations(assessment: &Assessment) -> Vec<String> {
     let mut lines = Vec::new();
     let mut previous = Vec::new();
     for violation in &assessment.report.violations {
-        let at = seconds(violation.at_ms);
+        let at = assessment.moments.at(violation.at_ms);
         lines.push(format!("{} at {at}: {}", violation.checker, violation.what));
         let events = related::events(&assessment.report.timeline, violation);
         if events != previous {
-            lines.extend(events.iter().map(event));
+            lines.extend(events.iter().map(|line| event(line, &assessment.moments)));
         }
         previous = events;
     }
@@ -182,10 +183,10 @@ fn violations(assessment: &Assessment) -> Vec<String> {
 }
 
 /// Formats an event in columns.
-pub(super) fn event(line: &Line) -> String {
+pub(super) fn event(line: &Line, moments: &Moments) -> String {
     format!(
         "{:>11} {:<7} {}",
-        seconds(line.at_ms),
+        moments.at(line.at_ms),
         line.who,
         shortened(&line.what, 200)
     )
@@ -204,7 +205,7 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
     let mut lines = BTreeMap::new();
     for event in &assessment.report.timeline.events {
         if let (EventKind::Alarm(why), Origin::Node(node)) = (&event.what, event.who) {
-            let at = seconds(event.at_ms);
+            let at = assessment.moments.at(event.at_ms);
             let line = || format!("n{node} raised an alarm at {at}: {}", shortened(why, 400));
             lines.entry(node).or_insert_with(line);
         }
@@ -245,12 +246,17 @@ pub(super) fn trades(assessment: &Assessment) -> Vec<String> {
     }))
 }
 
-fn agreement_tables(agreement: &Agreement) -> Vec<String> {
-    let mut lines = Vec::from_iter(table_legend(agreement).map(str::to_owned));
+fn agreement_tables(assessment: &Assessment, agreement: &Agreement) -> Vec<String> {
+    let moments = &assessment.moments;
+    let mut lines = table_legend(assessment, agreement);
     for fault in &agreement.faults {
-        lines.push(fault_heading(fault));
-        lines.extend(aligned(&fault_table(fault)));
-        lines.extend(uncertified(fault).into_iter().map(|line| format!("  {line}")));
+        lines.push(fault_heading(fault, moments));
+        lines.extend(aligned(&fault_table(fault, moments)));
+        lines.extend(
+            uncertified(fault, moments)
+                .into_iter()
+                .map(|line| format!("  {line}")),
+        );
     }
     lines.push("at the end:".to_owned());
     lines.extend(aligned(&rows(&[&agreement.at_end])));
@@ -285,19 +291,32 @@ pub(super) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
     lines
 }
 
-/// Explains the cells of the tables, if they have deliveries.
-pub(super) fn table_legend(agreement: &Agreement) -> Option<&'static str> {
-    let mut nodes = agreement.at_end.values();
-    let has_deliveries = nodes.any(|newest| newest.delivered_wh.is_some());
-    has_deliveries.then_some(
-        "the tables show each node's newest block of seals, the start of its hash, and the energy that PPAs had delivered",
-    )
+/// Explains the cells of the tables, if they have deliveries or alarms.
+pub(super) fn table_legend(assessment: &Assessment, agreement: &Agreement) -> Vec<String> {
+    let mut lines = Vec::new();
+    if agreement
+        .at_end
+        .values()
+        .any(|newest| newest.delivered_wh.is_some())
+    {
+        lines.push(
+            "the tables show each node's newest block of seals, the start of its hash, and the energy that PPAs had delivered".to_owned(),
+        );
+    }
+
+    for (node, _) in agreement.at_end.iter().filter(|(_, newest)| newest.alarm) {
+        lines.push(format!(
+            "ALARM on n{node}: {}",
+            assessment.meaning_of_alarm(*node)
+        ));
+    }
+    lines
 }
 
 /// A fault, its duration, and how many seals were made during it.
-pub(super) fn fault_heading(fault: &AroundFault) -> String {
-    let from = seconds(fault.from_ms);
-    let until = seconds(fault.until_ms);
+pub(super) fn fault_heading(fault: &AroundFault, moments: &Moments) -> String {
+    let from = moments.at(fault.from_ms);
+    let until = moments.at(fault.until_ms);
     let made = counted(fault.seals_made, "seal(s)");
     format!(
         "from {from} to {until}, {}; {made} made in that time",
@@ -306,7 +325,7 @@ pub(super) fn fault_heading(fault: &AroundFault) -> String {
 }
 
 /// The lines of a sentence about the seals that had no certificate when a fault ended. It has none if there were no such seals.
-pub(super) fn uncertified(fault: &AroundFault) -> Vec<String> {
+pub(super) fn uncertified(fault: &AroundFault, moments: &Moments) -> Vec<String> {
     let Some(waiting) = &fault.uncertified else {
         return Vec::new();
     };
@@ -318,7 +337,7 @@ pub(super) fn uncertified(fault: &AroundFault) -> Vec<String> {
     let certified = waiting
         .certified_ms
         .map_or("for the rest of the run".to_owned(), |at_ms| {
-            format!("until the fault had ended (certified at {})", seconds(at_ms))
+            format!("until the fault had ended (certified at {})", moments.at(at_ms))
         });
     match &waiting.why {
         Some(why) => vec![
@@ -330,8 +349,8 @@ pub(super) fn uncertified(fault: &AroundFault) -> Vec<String> {
 }
 
 /// The headings and rows of the nodes' newest blocks around a fault.
-pub(super) fn fault_table(fault: &AroundFault) -> Vec<Vec<String>> {
-    let after = format!("after, at {}", seconds(fault.after_ms));
+pub(super) fn fault_table(fault: &AroundFault, moments: &Moments) -> Vec<Vec<String>> {
+    let after = format!("after, at {}", moments.at(fault.after_ms));
     let headings = ["nodes", "before", "during", &after].map(str::to_owned);
     let mut table = vec![headings.into()];
     table.extend(rows(&[&fault.before, &fault.during, &fault.after]));
@@ -356,20 +375,23 @@ fn cell(newest: Option<&Newest>) -> String {
     let Some(newest) = newest else {
         return "not started".to_owned();
     };
-    let block = newest.block.zip(newest.digest.as_deref());
-    let block = block.map_or("no block".to_owned(), |(index, digest)| {
-        let delivered = newest.delivered_wh.map(|wh| format!(", {wh} Wh"));
-        format!(
-            "block {index} ({}){}",
-            short(digest),
-            delivered.unwrap_or_default()
-        )
-    });
-    if newest.running {
-        block
-    } else {
-        format!("{block}, down")
+
+    let mut text = newest
+        .block
+        .map_or("no block".to_owned(), |index| format!("block {index}"));
+    if let Some(digest) = &newest.digest {
+        text += &format!(" ({})", short(digest));
     }
+    if let Some(wh) = newest.delivered_wh {
+        text += &format!(", {wh} Wh");
+    }
+    if newest.alarm {
+        text += ", ALARM, not signing";
+    }
+    if !newest.running {
+        text += ", down";
+    }
+    text
 }
 
 /// Indents the rows of a table and aligns its columns.
@@ -380,11 +402,6 @@ fn aligned(table: &[Vec<String>]) -> Vec<String> {
         .iter()
         .map(|row| row.iter().enumerate().map(padded).collect());
     lines.collect()
-}
-
-/// Formats a time as seconds with three decimals.
-pub(super) fn seconds(ms: u64) -> String {
-    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
 }
 
 /// Returns the first line of `text`, truncated to `max_chars` characters.

@@ -59,6 +59,27 @@ impl Trade {
         seen_block: Option<u64>,
         journals: &Journals,
     ) -> Option<Correction> {
+        let postings = self.postings(epoch, journals);
+        let blocks = postings.iter().flatten().map(|posting| posting.block);
+        let first_block = blocks.chain(seen_block).min()?;
+        let first = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, first_block)));
+        let corrected = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, u64::MAX)));
+        (first != corrected).then_some(Correction {
+            epoch,
+            first_block,
+            first,
+            corrected,
+        })
+    }
+
+    /// Whether any PPA has delivered energy in an epoch, after all corrections.
+    pub(crate) fn delivers(&self, epoch: u64, journals: &Journals) -> bool {
+        let postings = self.postings(epoch, journals);
+        postings.iter().any(|of_ppa| total(of_ppa, u64::MAX).wh > 0)
+    }
+
+    /// Each PPA's postings in an epoch.
+    fn postings(&self, epoch: u64, journals: &Journals) -> Vec<Vec<Posting>> {
         let mut postings: Vec<Vec<Posting>> = Vec::new();
         for ppa in &self.ppas {
             // A buyer without values has no journal unless something was delivered to it.
@@ -72,17 +93,7 @@ impl Trade {
                     .collect(),
             );
         }
-
-        let blocks = postings.iter().flatten().map(|posting| posting.block);
-        let first_block = blocks.chain(seen_block).min()?;
-        let first = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, first_block)));
-        let corrected = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, u64::MAX)));
-        (first != corrected).then_some(Correction {
-            epoch,
-            first_block,
-            first,
-            corrected,
-        })
+        postings
     }
 }
 

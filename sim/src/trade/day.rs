@@ -5,10 +5,11 @@ use std::ops::Range;
 use jiff::civil::Date;
 use toml::{Spanned, Value};
 
-use super::EPOCH_INTERVAL_MS;
 use super::mistake::Mistake;
+use super::{EPOCH_INTERVAL_MS, FaultOnClock};
 use crate::faults::clock::{Clock, is_time_of_day, read_day_value, read_times};
 use crate::faults::duration::read_duration;
+use crate::faults::moments::Moments;
 use crate::faults::syntax::Step;
 
 const NEEDS_DAY: &str = "needs the scenario's day; add `day = 2025-07-01` and `time_zone = \"Europe/Vienna\"` with your own values";
@@ -84,10 +85,14 @@ impl Day {
         self.clock.span_ms().end + EPOCH_INTERVAL_MS
     }
 
+    pub(super) fn moments(&self) -> Moments {
+        Moments::on(self.clock.clone())
+    }
+
     /// Says how the report's epochs and seconds relate to the day.
     pub(super) fn note(&self) -> String {
         format!(
-            "The epochs 1 to {} are the quarter-hours of {} in {}. Each lasts one second, so an hour lasts four.",
+            "The epochs 1 to {} are the quarter-hours of {} in {}. Each lasts one second, so an hour lasts four. Waits are given in those virtual seconds.",
             self.epochs(),
             self.date,
             self.zone
@@ -107,6 +112,18 @@ pub(crate) fn to_virtual_step(day: Option<&Day>, step: &Step) -> Result<Step, St
     }
     let (step, _) = required(day, "a time of day")?.clock.to_virtual_step(step)?;
     Ok(step)
+}
+
+/// Describes a step if its length is on the day's clock. `in_virtual_time` is the result of [`to_virtual_step`].
+pub(crate) fn fault_on_clock(step: &Step, in_virtual_time: &Step) -> Option<FaultOnClock> {
+    if !is_time_of_day(&step.at.0) {
+        return None;
+    }
+    Some(FaultOnClock {
+        name: step.name.clone(),
+        at: step.at.0.clone(),
+        virtual_ms: read_duration(&in_virtual_time.lasts.as_ref()?.0).ok()?,
+    })
 }
 
 /// Reads a virtual time, or a time of day as virtual time.

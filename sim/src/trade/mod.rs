@@ -21,6 +21,8 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use crate::faults::moments::Moments;
+
 /// The time from one epoch's meter values to the next.
 pub(crate) const EPOCH_INTERVAL_MS: u64 = 1_000;
 /// One GWh. Together with the limits of prices and of the lists' lengths, it keeps every sum within the ledger's range.
@@ -45,13 +47,24 @@ pub(crate) struct Trade {
     pub(crate) sources: Sources,
 }
 
-/// Where the meters' values came from. A saved scenario has the values themselves instead.
+/// Where the meters' values and the times came from. A saved scenario has the values themselves instead, and virtual times.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Sources {
     /// The meter files and their layouts.
     pub(crate) files: Vec<PathBuf>,
     /// How they were read, with the reader's warnings.
     pub(crate) notes: Vec<String>,
+    pub(crate) moments: Moments,
+    pub(crate) faults_on_clock: Vec<FaultOnClock>,
+}
+
+/// A fault whose length was given on the day's clock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FaultOnClock {
+    pub(crate) name: String,
+    /// Its time, as written.
+    pub(crate) at: String,
+    pub(crate) virtual_ms: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -164,6 +177,7 @@ impl Trade {
             change.at_ms = start_ms + change.at_ms.saturating_sub(self.start_ms);
         }
         self.start_ms = start_ms;
+        self.sources.moments = self.sources.moments.starting_at(start_ms);
     }
 
     /// How much longer the final checks may take: a second for each request that can still be due after the faults.

@@ -96,6 +96,7 @@ impl Lists<'_> {
         };
         meters.add_to(&mut trade)?;
         trade.sources.notes.extend(self.day.map(Day::note));
+        trade.sources.moments = self.day.map(Day::moments).unwrap_or_default();
 
         for entry in self.ppas {
             let ppa = read_ppa(entry.get_ref(), &trade);

@@ -71,9 +71,13 @@ pub struct Admin {
 }
 
 impl Admin {
-    /// Executes all orders, then submits some that must be refused.
+    /// Executes all orders, and submits some that must be refused when the faults end.
     pub async fn work(&mut self) {
         let renewed = self.execute_orders().await;
+
+        // If these followed the last order at once, a late order would change what happens before it.
+        let remaining_ms = self.load.until_ms.saturating_sub(self.time.now_ms());
+        tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
         for (action, what) in self.invalid_actions(&renewed) {
             if self.submit(action, "an order that had to be refused").await {
                 self.history.lock().oddities.push((self.time.now_ms(), what));
@@ -193,8 +197,7 @@ impl Admin {
         tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
         loop {
             tokio::time::sleep(STATUS_INTERVAL).await;
-            let members = self.load.roster.lock().members.clone();
-            for node in &members - &self.load.excused {
+            for node in self.load.sound_members() {
                 if let Some(unlinked) = self.requested_endorsements(node).await {
                     self.endorse_unlinked(node, &unlinked).await;
                 }

@@ -37,8 +37,10 @@ pub(super) struct Client {
     pub(super) pool: Vec<Http>,
     pub(super) time: Time,
     pub(super) load: Arc<Options>,
-    /// The nodes that this client avoids.
-    pub(super) distrusted: BTreeSet<u64>,
+    /// Whether this client avoids the nodes with a damaged disk, besides those with a corrupt ledger.
+    pub(super) avoids_damaged: bool,
+    /// Whether it has stopped waiting for certificates, because too few voters are sound.
+    pub(super) lacks_certificates: bool,
     /// The only node that this client uses until the faults end, if it is a stand-in or a probe.
     pub(super) home: Option<u64>,
     /// Added to the final checks' deadlines, in a cluster with long election timeouts.
@@ -80,29 +82,41 @@ impl Client {
 
     /// The nodes that must pass all final checks.
     pub(super) fn healthy_nodes(&self) -> Vec<u64> {
-        let roster = self.load.roster.lock();
-        let candidates = roster.members.iter().filter(|node| roster.away != Some(**node));
-        candidates
-            .filter(|node| !self.load.excused.contains(node) && !roster.halted.contains(node))
-            .copied()
-            .collect()
+        let sound = self.load.sound_members();
+        let away = self.load.roster.lock().away;
+        sound.into_iter().filter(|node| away != Some(*node)).collect()
+    }
+
+    /// The nodes that this client avoids now.
+    pub(super) fn avoided(&self) -> BTreeSet<u64> {
+        if self.avoids_damaged && !self.load.sound_members().is_empty() {
+            return self.load.excused_now();
+        }
+        self.load.distrusted_now()
     }
 
     /// Picks a random member, or occasionally a removed node. A stand-in picks its own node.
     pub(super) fn any_node(&mut self) -> u64 {
-        if let Some(home) = self.home.filter(|_| self.time.now_ms() < self.load.until_ms) {
+        let avoided = self.avoided();
+        if let Some(home) = self.home
+            && self.time.now_ms() < self.load.until_ms
+            && !avoided.contains(&home)
+        {
             return home;
         }
         let pick_removed = self.rng.chance(PerMillion::percent(3));
         let roster = self.load.roster.lock();
-        let nodes = if pick_removed && !roster.left.is_subset(&self.distrusted) {
+        let nodes = if pick_removed && !roster.left.is_subset(&avoided) {
             &roster.left
         } else {
             &roster.members
         };
         let down = roster.away.filter(|_| self.time.now_ms() >= self.load.until_ms);
-        let trusted = nodes.difference(&self.distrusted).copied();
-        let candidates: Vec<u64> = trusted.filter(|node| down != Some(*node)).collect();
+        let trusted = nodes.difference(&avoided).copied();
+        let mut candidates: Vec<u64> = trusted.filter(|node| down != Some(*node)).collect();
+        if candidates.is_empty() {
+            candidates.extend(nodes);
+        }
         *self.rng.pick(&candidates)
     }
 

@@ -55,7 +55,7 @@ use self::stand_in::Activity;
 use self::test_writes::TestWrites;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
-use crate::faults::Fault;
+use crate::faults::{Fault, timeline};
 use crate::support::rng::Rng;
 use crate::workload::http::Http;
 
@@ -102,7 +102,8 @@ pub struct Options {
     pub mix: Mix,
     /// The keys of operations to skip. Shrinking adds those that a failure does not need.
     pub mute: BTreeSet<String>,
-    /// Nodes that may be irreparable after the faults, and are therefore exempt from the final checks.
+    /// Nodes that may be irreparable after the faults, and are therefore exempt from the final checks. A node that a fault
+    /// damages or makes wrong is exempt from then on, without being listed.
     pub excused: BTreeSet<u64>,
     /// Nodes with a corrupt ledger. Their responses are meaningless, so clients avoid them.
     pub distrusted: BTreeSet<u64>,
@@ -126,6 +127,22 @@ impl Options {
     /// The virtual time at which the ordinary clients and the services stop. Only probes work from then until the faults end.
     fn busy_until_ms(&self) -> u64 {
         self.until_ms.min(self.mix.probes_from_ms.unwrap_or(u64::MAX))
+    }
+
+    /// The nodes whose ledgers are corrupt by now.
+    fn distrusted_now(&self) -> BTreeSet<u64> {
+        &self.distrusted | &timeline::wrong_nodes()
+    }
+
+    /// The nodes that are exempt from the final checks by now. It locks the roster.
+    fn excused_now(&self) -> BTreeSet<u64> {
+        &(&self.excused | &self.roster.lock().halted) | &timeline::wrong_nodes()
+    }
+
+    /// The members that are not exempt. It locks the roster.
+    fn sound_members(&self) -> BTreeSet<u64> {
+        let excused = self.excused_now();
+        &self.roster.lock().members - &excused
     }
 }
 
@@ -224,6 +241,9 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
     let work_and_recovery = Box::pin(async {
         let (admin, services) = futures::join!(workload.work(), workload.use_services());
         let admin = admin?;
+        if verifier.healthy_nodes().is_empty() {
+            return Err("no node is sound".to_owned());
+        }
         workload.check_membership_and_certificates(&mut verifier).await?;
         if let Some(trade) = &workload.settings.trade {
             workload.begin_phase("the trade's epochs are sealed again");
@@ -237,6 +257,12 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
         done = work_and_recovery => done?,
         never = workload.endorse_changed_voters() => match never {},
     };
+    if verifier.lacks_certificates {
+        // Bills and snapshots need certificates, but the nodes' state can still be compared.
+        workload.record_final_state(&mut verifier).await?;
+        workload.begin_phase(DONE);
+        return Ok(());
+    }
     if let (Some(admin), Some(node)) = (&mut admin, verifier.healthy_nodes().first().copied()) {
         workload.begin_phase("the admin endorses the voters");
         admin.endorse(node).await;
@@ -314,7 +340,8 @@ impl Workload {
             pool: (0..POOL_SIZE).map(|_| self.http(name)).collect(),
             time: self.time.clone(),
             load: Arc::clone(&self.load),
-            distrusted: self.load.distrusted.clone(),
+            avoids_damaged: false,
+            lacks_certificates: false,
             home: None,
             extra_patience: self.settings.extra_patience,
             community: Arc::clone(&self.community),
@@ -433,26 +460,27 @@ impl Workload {
         (1..=self.load.nodes).chain(joiners).collect()
     }
 
-    /// If the run has probes, runs one for each node, unless its disk or ledger is faulty.
+    /// If the run has probes, runs one for each node, which works while that node is sound.
     async fn run_probes(&self) {
         let Some(from_ms) = self.load.mix.probes_from_ms else {
             return;
         };
-        let probes = (&self.all_nodes() - &self.load.excused).into_iter().map(|node| {
+        let probes = self.all_nodes().into_iter().map(|node| {
             let client = self.client(&format!("c{}", probes::FIRST_NUMBER + node));
             client.probe(node, from_ms)
         });
         futures::future::join_all(probes).await;
     }
 
-    /// Runs a stand-in for each node, unless its disk or ledger is faulty. A single node needs none.
+    /// Runs a stand-in for each node, which works while that node is sound. A single node needs none.
     async fn run_stand_ins(&self, activity: &Activity) {
         let load = &self.load;
         let nodes = self.all_nodes();
-        let sound = nodes
-            .difference(&load.excused)
-            .filter(|_| nodes.len() > 1 && load.clients > 0);
-        let stand_ins = sound.map(|node| {
+        if nodes.len() == 1 || load.clients == 0 {
+            return;
+        }
+
+        let stand_ins = nodes.iter().map(|node| {
             let client = self.client(&format!("c{}", stand_in::FIRST_NUMBER + node));
             client.stand_in(*node, activity)
         });

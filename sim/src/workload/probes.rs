@@ -43,7 +43,7 @@ impl Client {
                 continue;
             };
             tokio::time::sleep(Duration::from_millis(wait_ms)).await;
-            if !self.load.roster.lock().members.contains(&node) {
+            if !self.load.sound_members().contains(&node) {
                 continue;
             }
             let epoch = FIRST_EPOCH + (round * nodes + place) % EPOCHS;

@@ -45,7 +45,7 @@ impl Client {
             let members = self.load.roster.lock().members.clone();
             // A node that starts with the cluster has nothing to catch up on.
             restarted.retain(|node, started_at| {
-                *started_at > 0 && members.contains(node) && !self.distrusted.contains(node)
+                *started_at > 0 && members.contains(node) && !self.avoided().contains(node)
             });
             for (node, started_at) in restarted.clone() {
                 if self.http.is_ready(node, TIMEOUT).await == Ok(true) {

@@ -49,8 +49,8 @@ impl Client {
     pub(super) async fn stand_in(mut self, node: u64, activity: &Activity) {
         self.home = Some(node);
         while self.time.now_ms() < self.load.busy_until_ms() {
-            let is_member = self.load.roster.lock().members.contains(&node);
-            if is_member && self.rng.below(self.load.nodes) < activity.stalled() {
+            let is_sound = self.load.sound_members().contains(&node);
+            if is_sound && self.rng.below(self.load.nodes) < activity.stalled() {
                 self.perform_operation().await;
             } else {
                 tokio::time::sleep(TURN).await;

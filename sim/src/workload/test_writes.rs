@@ -101,7 +101,7 @@ impl<'a> TestWrites<'a> {
                 last_tick_ms = now_ms;
                 timeline::note(EventKind::TickSent(now_ms));
             }
-            let nodes = &self.load.roster.lock().members - &self.load.distrusted;
+            let nodes = &self.load.roster.lock().members - &self.load.distrusted_now();
             for node in nodes {
                 writes.push(self.write(node, now_ms));
             }

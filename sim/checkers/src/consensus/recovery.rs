@@ -42,6 +42,8 @@ pub struct Recovery {
     goals: [GoalStatus; 3],
     /// How many earlier recoveries were completed.
     completed: u64,
+    /// Whether too few voters are sound for a certificate.
+    lacks_signers: bool,
 }
 
 impl Recovery {
@@ -50,11 +52,17 @@ impl Recovery {
         self.completed + u64::from(self.goals.iter().all(|status| status.was_met))
     }
 
+    /// While signers are lacking, the blocks need not be certified.
+    pub(crate) fn set_lacks_signers(&mut self, lacks_signers: bool) {
+        self.lacks_signers = lacks_signers;
+    }
+
     /// Checks the status of all nodes. Pass `None` while faults last or a node is not running; that resets the deadlines.
     pub fn look(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) -> Vec<Finding> {
         let Some(nodes) = nodes else {
             *self = Recovery {
                 completed: self.completed(),
+                lacks_signers: self.lacks_signers,
                 ..Recovery::default()
             };
             return Vec::new();
@@ -69,7 +77,8 @@ impl Recovery {
         let mut violations = Vec::new();
         for (goal, status) in Goal::ALL.into_iter().zip(&mut self.goals) {
             status.was_met |= goal.is_met(nodes, self.target);
-            if status.was_met || status.was_reported || elapsed_ms <= goal.deadline_ms() {
+            let is_waived = self.lacks_signers && matches!(goal, Goal::Certified);
+            if status.was_met || status.was_reported || is_waived || elapsed_ms <= goal.deadline_ms() {
                 continue;
             }
 

@@ -14,6 +14,11 @@ use crate::wording::{self, short};
 
 /// Checks the proofs from the final checks against the log.
 pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
+    check_proofs::<S>(history, book, true)
+}
+
+/// Like [`check`]. Unless it `demands_all`, an acknowledged seal may lack a proof.
+pub(crate) fn check_proofs<S: Subject>(history: &History, book: &Book, demands_all: bool) -> Vec<String> {
     // A run that ended before its final checks has asked for no proofs.
     if history.shown.is_empty() {
         return Vec::new();
@@ -43,7 +48,7 @@ pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
 
     let acknowledged = history.seals.iter();
     let mut unproven = acknowledged.filter(|seal| !proven.contains(&(&seal.asset, seal.epoch, seal.version)));
-    if let Some(first) = unproven.next() {
+    if demands_all && let Some(first) = unproven.next() {
         let more = unproven.count();
         violations.push(format!(
             "{} and {more} more acknowledged seals have no proof",

@@ -10,7 +10,7 @@ use self::sidelined::{Sidelined, Write, overlap};
 use super::run_report::RunReport;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::{Availability, Wait, WaitAtNode, Warning, longest};
-use crate::support::latency::Latency;
+use crate::support::latency::{Distribution, Latency, polled_bound_ms};
 
 /// After a failed write, clients count as still trying if one of them sends another within this time.
 const RETRY_MS: u64 = 5_000;
@@ -43,14 +43,21 @@ impl RunReport {
             let overlaps = |wait: Wait| attempt.asked_ms < wait.from_ms + wait.ms && *ended_ms > wait.from_ms;
             *ending == Step::Failed && longest_outage.is_some_and(overlaps)
         });
+        let mut longest_certificate_wait = longest(&certificate_waits(events, end_ms));
+        if report.is_real()
+            && let Some(wait) = &mut longest_certificate_wait
+        {
+            wait.ms = polled_bound_ms(wait.ms);
+        }
+
         Availability {
             longest_outage,
             test_writes,
             is_of_trade: false,
             longest_cut_off_wait: longest_sidelined(&sidelined, &all_writes, end_ms),
-            ignores_warnings: report.is_real(),
+            is_real: report.is_real(),
             outage_nodes: failed.map(|(attempt, ..)| attempt.node).collect(),
-            longest_certificate_wait: longest(&certificate_waits(events, end_ms)),
+            longest_certificate_wait,
             elections: BTreeSet::from_iter(terms).len() as u64,
             commonest_warning: warnings
                 .filter(|warning| warning.count > 0)
@@ -65,12 +72,16 @@ impl RunReport {
             let counted = waits
                 .into_iter()
                 .filter(|wait| wait.from_ms < until_ms && !wait.ongoing);
-            counted.map(|wait| wait.ms).collect()
+            Distribution::from_iter(counted.map(|wait| wait.ms))
         };
 
+        let mut certificate = distribution(certificate_waits(events, u64::MAX));
+        if self.report.is_real() {
+            certificate = certificate.polled();
+        }
         Latency {
             write: distribution(value_waits(events)),
-            certificate: distribution(certificate_waits(events, u64::MAX)),
+            certificate,
         }
     }
 }

@@ -11,6 +11,7 @@ use crate::case::roles::Roles;
 use crate::case::verdict::Verdict;
 use crate::faults::Fault;
 use crate::faults::duration::duration;
+use crate::faults::moments::Moments;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Role, Topology};
 use crate::support::trace::Origin;
 
@@ -64,7 +65,7 @@ pub(super) fn check_acknowledges_none(events: &[Event], windows: &[(u64, Range<u
     let mut asked = BTreeSet::new();
     for (node, window) in windows.iter().filter(|(_, window)| !window.is_empty()) {
         if let Some(write) = acknowledged(events, *node, window.clone()).next() {
-            let sent = duration(write.asked_ms);
+            let sent = Moments::of(events).as_written(write.asked_ms);
             return Verdict::wrong(format!("n{node} acknowledged {}, sent at {sent}", write.key));
         }
         let count = unacknowledged(events, *node, window);
@@ -89,7 +90,10 @@ pub(super) fn first_event(
     match found.next() {
         Some(first) => {
             let count = counted(1 + found.count() as u64, what);
-            Verdict::Met(format!("{count}, from {} on", duration(first.at_ms)))
+            Verdict::Met(format!(
+                "{count}, from {} on",
+                Moments::of(events).as_written(first.at_ms)
+            ))
         }
         None => Verdict::missing(why_none.to_owned()),
     }
@@ -108,7 +112,11 @@ pub(super) fn check_response_time(events: &[Event], node: u64, within_ms: u64, e
     let mut undecided = None;
     for (at_ms, write) in writes(events, node).filter(|(_, write)| write.asked_ms + within_ms <= end_ms) {
         let waited_ms = at_ms.saturating_sub(write.asked_ms);
-        let subject = format!("{}, sent at {},", write.key, duration(write.asked_ms));
+        let subject = format!(
+            "{}, sent at {},",
+            write.key,
+            Moments::of(events).as_written(write.asked_ms)
+        );
         let waited = duration(waited_ms);
         if write.heard != AttemptResult::NoResponse {
             if waited_ms > within_ms {
@@ -196,7 +204,7 @@ pub(super) fn check_caught_up(
         .filter(|event| event.who == Origin::Node(node) && event.at_ms >= up_ms)
         .filter_map(certified_index)
         .last();
-    let until = duration(until_ms);
+    let until = Moments::of(events).as_written(until_ms);
     let is_cut_short = events.iter().any(|event| {
         (event.who, &event.what) == (Origin::Node(node), &EventKind::Down)
             && end_ms < event.at_ms
@@ -236,7 +244,7 @@ fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
     };
     Err(format!(
         "at {} no leader reached a majority of the voters (running: {})",
-        duration(at_ms),
+        Moments::of(events).as_written(at_ms),
         list(roles.by_node.iter().map(describe))
     ))
 }
@@ -252,13 +260,17 @@ pub(super) fn check_leads(events: &[Event], node: u64, at_ms: u64) -> Verdict {
     }
 }
 
-/// Checks that there was a leader at some moment within `ms` of the scenario's last heal, or of its end if it has no heal.
+/// Checks that there was a leader at some moment within `ms` of the scenario's last heal. Without a heal, the time counts from the
+/// last restart, and without that from the scenario's end.
 pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64) -> Verdict {
     // The automatic heal at the end doesn't count as one of the scenario's heals, and the final checks after it cut power again.
     let before_end = events.iter().take_while(|event| event.at_ms < case.duration_ms);
     let heals =
         before_end.filter(|event| matches!(event.what, EventKind::Fault(Fault::Heal | Fault::Ends(_))));
-    let healed_ms = heals.map(|event| event.at_ms).last().unwrap_or(case.duration_ms);
+    let healed_ms = heals.map(|event| event.at_ms).last();
+    let healed_ms = healed_ms
+        .or(last_restart_ms(events, case.duration_ms))
+        .unwrap_or(case.duration_ms);
     let last_ms = healed_ms + ms;
     let changes = events
         .iter()
@@ -276,13 +288,24 @@ pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64)
     })
 }
 
+/// When a node last started again, up to `end_ms`.
+fn last_restart_ms(events: &[Event], end_ms: u64) -> Option<u64> {
+    let mut started = BTreeSet::new();
+    let mut last_ms = None;
+    for event in events.iter().take_while(|event| event.at_ms <= end_ms) {
+        if event.what == EventKind::Up && !started.insert(event.who) {
+            last_ms = Some(event.at_ms);
+        }
+    }
+    last_ms
+}
+
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
 pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     if case.has_log_forger() {
         return Verdict::NotChecked("a run with a forged log has no final checks".into());
     }
-    let mut damaged = case.plan().damaged();
-    damaged.extend(events.iter().filter_map(|event| match &event.what {
+    let damaged = BTreeSet::from_iter(events.iter().filter_map(|event| match &event.what {
         EventKind::Fault(fault) => fault.damages(),
         _ => None,
     }));

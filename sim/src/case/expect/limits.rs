@@ -10,8 +10,10 @@ use crate::case::availability::sidelined::{self, Sidelined};
 use crate::case::report::Report;
 use crate::case::verdict::Verdict;
 use crate::faults::duration::duration;
+use crate::faults::moments::Moments;
 use crate::faults::timeline::{AttemptResult, Event};
 use crate::support::availability::longest;
+use crate::support::latency::polled_bound_ms;
 
 /// Counters of the built-in clients that a report omits when they are 0, as it does with coverage states.
 const OUTCOMES: [&str; 5] = [
@@ -37,7 +39,11 @@ fn check_test_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ve
     let Some(outage) = longest(&waits) else {
         return Verdict::NotChecked("no test write was sent".into());
     };
-    let waited = format!("{}, from {}", duration(outage.ms), duration(outage.from_ms));
+    let waited = format!(
+        "{}, from {}",
+        duration(outage.ms),
+        Moments::of(events).as_written(outage.from_ms)
+    );
     let steps = steps_that_struck(events, faults_end_ms);
 
     if outage.ms > within_ms {
@@ -47,7 +53,7 @@ fn check_test_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ve
             .filter(|at_ms| *at_ms <= outage.from_ms + within_ms);
         let mut why = format!("no test write was confirmed for {waited}");
         if let Some(nearest_ms) = suspects_ms.min_by_key(|at_ms| at_ms.abs_diff(outage.from_ms)) {
-            why += &format!(", after {}", describe_step(&steps, nearest_ms));
+            why += &format!(", after {}", describe_step(events, &steps, nearest_ms));
         }
         return Verdict::wrong(why);
     }
@@ -68,12 +74,16 @@ fn check_test_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ve
     ))
 }
 
-fn describe_step(steps: &[(u64, String, bool)], at_ms: u64) -> String {
+fn describe_step(events: &[Event], steps: &[(u64, String, bool)], at_ms: u64) -> String {
     let causes = steps
         .iter()
         .filter(|(step_ms, ..)| *step_ms == at_ms)
         .map(|(_, cause, _)| cause);
-    format!("the step at {} ({})", duration(at_ms), list(causes))
+    format!(
+        "the step at {} ({})",
+        Moments::of(events).as_written(at_ms),
+        list(causes)
+    )
 }
 
 /// Checks that after every fault step and every exit of a process before `faults_end_ms`, some node acknowledges a new write within
@@ -132,7 +142,7 @@ fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ver
             .min_by_key(|at_ms| at_ms.abs_diff(since_ms))
             .unwrap_or(*fault_ms);
         if waited_ms > within_ms {
-            let describe = |at_ms: u64| describe_step(&steps, at_ms);
+            let describe = |at_ms: u64| describe_step(events, &steps, at_ms);
             let next_ms = later_ms.into_iter().find(|at_ms| *at_ms > blamed_ms);
             let next = next_ms.map(|at_ms| format!(", which was followed by {}", describe(at_ms)));
             let waited = duration(waited_ms);
@@ -154,14 +164,19 @@ fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ver
             "{}; the longest wait was {}, after {}",
             counted(outages.len() as u64, "fault(s)"),
             duration(*waited_ms),
-            duration(*at_ms)
+            Moments::of(events).as_written(*at_ms)
         )),
     }
 }
 
 /// Checks that no block with seals from before `faults_end_ms` waited longer than `within_ms` for its certificate. A wait that outlasts
 /// the faults counts in full.
-pub(super) fn check_certificates(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
+pub(super) fn check_certificates(
+    events: &[Event],
+    within_ms: u64,
+    faults_end_ms: u64,
+    is_polled: bool,
+) -> Verdict {
     let end_ms = events.last().map_or(0, |event| event.at_ms + 1);
     let mut waits = certificate_waits(events, end_ms);
     waits.retain(|wait| wait.from_ms < faults_end_ms);
@@ -169,7 +184,12 @@ pub(super) fn check_certificates(events: &[Event], within_ms: u64, faults_end_ms
         return Verdict::NotChecked("nothing was sealed".into());
     };
 
-    let waited = format!("{}, from {}", duration(worst.ms), duration(worst.from_ms));
+    let length = if is_polled {
+        format!("up to {}", duration(polled_bound_ms(worst.ms)))
+    } else {
+        duration(worst.ms)
+    };
+    let waited = format!("{length}, from {}", Moments::of(events).as_written(worst.from_ms));
     if worst.ms > within_ms {
         return Verdict::wrong(format!("a seal had no certificate for {waited}"));
     }
@@ -185,7 +205,7 @@ pub(super) fn check_certificates(events: &[Event], within_ms: u64, faults_end_ms
     {
         return Verdict::NotChecked(format!(
             "nothing was sealed after {}",
-            describe_step(&steps, *fault_ms)
+            describe_step(events, &steps, *fault_ms)
         ));
     }
 
@@ -368,7 +388,7 @@ mod tests {
 
         let who = Origin::World;
         let events = Vec::from_iter(events.into_iter().map(|(at_ms, what)| Event { at_ms, who, what }));
-        check_certificates(&events, within_ms, 9_000)
+        check_certificates(&events, within_ms, 9_000, false)
     }
 
     #[test]

@@ -112,7 +112,7 @@ pub enum Expect {
     Agreement,
     /// At the end, every node reports its newest block as certified.
     Certified,
-    /// Within this many milliseconds of the last heal, a majority follows one leader.
+    /// Within this many milliseconds of the last heal, or without one of the last restart, a majority follows one leader.
     Leader(u64),
     /// During a partition, no node that is cut off from a majority of the voters acknowledges a write.
     MinorityRefuses,
@@ -401,7 +401,9 @@ impl Expect {
             }
             Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
             Expect::WritesResume(ms) => check_writes_resume(events, *ms, case.duration_ms),
-            Expect::CertificatesWithin(ms) => check_certificates(events, *ms, case.duration_ms),
+            Expect::CertificatesWithin(ms) => {
+                check_certificates(events, *ms, case.duration_ms, report.is_real())
+            }
             Expect::Community(expectation) => expectation.verdict(case, report),
             Expect::AtLeast(n, counter) => {
                 let mut counts = report.counts.iter().chain(&report.reached);

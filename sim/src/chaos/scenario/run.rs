@@ -79,6 +79,7 @@ impl Run<'_> {
         let time = Time::real();
         let _clock = trace::use_clock(time.reader());
         timeline::begin();
+        self.case.note_day();
         let log = EventLog::new(time.clone(), prints_steps);
         log.record("the nodes are ready");
 

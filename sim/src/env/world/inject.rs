@@ -88,6 +88,7 @@ impl World {
         self.record(fault.to_string());
         timeline::note(EventKind::Fault(fault.clone()));
         self.track(fault);
+        self.damaged_nodes.extend(fault.damages());
 
         if let Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) = fault {
             // Cancel a pending restart: the node stays down until it is started explicitly.

@@ -30,7 +30,6 @@ impl World {
         };
         self.record(format!("the leader is n{leader}"));
         timeline::note(EventKind::Resolved(step.clone(), leader));
-        self.damaged_nodes.extend(fault.damages());
         // A clock that jumps without a duration stays shifted.
         if lasts_ms.is_some() || !matches!(fault, Fault::Clock(..)) {
             let until_ms = self.end_after(lasts_ms.unwrap_or(u64::MAX));

@@ -71,7 +71,7 @@ pub struct World {
     stops: Vec<Stop>,
     /// Decides which archive files are damaged, and how.
     archive_rng: Rng,
-    /// Nodes whose disks the plan damages beyond repair, now or later.
+    /// Nodes whose disks a fault has damaged beyond repair.
     damaged_nodes: BTreeSet<u64>,
     corruptions: Vec<Corruption>,
     /// Nodes on which a file was deleted or truncated.
@@ -162,7 +162,7 @@ impl World {
             nodes: Vec::new(),
             clients: None,
             archive_rng: Rng::fork(seed, "damaged archives"),
-            damaged_nodes: plan.damaged(),
+            damaged_nodes: BTreeSet::new(),
             corruptions: Vec::new(),
             lost_files: BTreeSet::new(),
             logs_to_zero: BTreeSet::new(),
@@ -277,7 +277,7 @@ impl World {
         &self.corruptions
     }
 
-    /// The nodes whose disks are damaged beyond repair, now or later. A leader is included once its fault has been injected.
+    /// The nodes whose disks a fault has damaged beyond repair so far.
     pub(crate) fn damaged_nodes(&self) -> &BTreeSet<u64> {
         &self.damaged_nodes
     }

@@ -4,7 +4,7 @@
 //!   which nodes have halted.
 //! - The cheap checks run after each step in which a node worked or a fault struck. The expensive ones, which make a *full check*,
 //!   run when [`changes`] says that they are due.
-//! - An *excused* node has a damaged disk. It need not recover, but it must stop instead of serving damaged data.
+//! - An *excused* node has a disk that a fault has already damaged. It need not recover, but it must stop instead of serving damaged data.
 //! - Progress is demanded only of a majority that is able to make it; see [`progress`] and [`lasting`].
 
 mod blocks;
@@ -15,6 +15,7 @@ mod hung_disks;
 mod lasting;
 mod progress;
 mod rest;
+mod soundness;
 mod storage;
 mod time;
 mod topology;
@@ -54,6 +55,7 @@ use self::connectivity::{Connectivity, Debounce};
 pub(crate) use self::correctable::CorrectableEpochs;
 use self::hung_disks::HungDisks;
 use self::lasting::LastingWatch;
+use self::soundness::Soundness;
 use self::time::LedgerTime;
 use self::topology::TopologyLog;
 
@@ -75,7 +77,8 @@ pub struct Observer {
     /// Nodes that forge their snapshots. A majority that includes one may be unable to catch up.
     pub(crate) forgers: BTreeSet<u64>,
     /// Nodes that misbehave in any way.
-    pub(crate) dishonest: BTreeSet<u64>,
+    dishonest: BTreeSet<u64>,
+    soundness: Soundness,
     lasting: LastingWatch,
     /// The majority that is able to elect a leader and commit.
     stable: Debounce<Option<Vec<u64>>>,
@@ -153,6 +156,7 @@ impl Observer {
             timing: None,
             forgers: BTreeSet::new(),
             dishonest: BTreeSet::new(),
+            soundness: Soundness::default(),
             lasting: LastingWatch::default(),
             stable: Debounce::default(),
             serving: Debounce::default(),
@@ -200,7 +204,7 @@ impl Observer {
         }
 
         // Excuse first, so that the checks below don't blame a node for the damage that it has just suffered.
-        self.excuse_damaged_leaders(world);
+        self.excuse_struck_nodes(world);
         self.check_disks(world, full_check);
         self.check_stops(world);
         if full_check {

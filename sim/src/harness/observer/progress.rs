@@ -35,6 +35,7 @@ impl Observer {
         let unknown = NodeStatus::default();
         let status = newest.map_or(&unknown, |(_, status)| status);
         self.note_voters(now, status);
+        self.count_sound_voters();
 
         let has_majority = self.check_majorities(world, cluster_view);
         self.count_stale_voters(world, cluster_view, status);
@@ -102,12 +103,13 @@ impl Observer {
         stable.is_some()
     }
 
-    /// The nodes that are able to take part in elections and commits. There are none on a network for which nothing is promised.
+    /// The nodes that are able to take part in elections and commits. There are none where no writes are promised.
     fn able_nodes(&self, world: &World, cluster_view: &ClusterView) -> Vec<u64> {
         // A leader behind an unsupported line can stall even the nodes whose own lines are good. One that loses large packets does so
         // until it gives way, for which the checker of lasting situations has a time limit.
         let has_small_mtu = |node| world.net().loses_large_packets(host::ip(node));
-        if !world.net().has_supported_lines()
+        if !self.has_sound_majority()
+            || !world.net().has_supported_lines()
             || !self.lines_suit_timing(world)
             || cluster_view.leader().is_some_and(has_small_mtu)
         {

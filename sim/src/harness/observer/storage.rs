@@ -7,16 +7,6 @@ use super::Observer;
 use crate::env::world::World;
 
 impl Observer {
-    /// Excuses the nodes whose disks were damaged because they were the leader, which the plan couldn't tell in advance.
-    pub(super) fn excuse_damaged_leaders(&mut self, world: &World) {
-        for &node in world.damaged_nodes() {
-            if self.excused.insert(node) {
-                self.watch.excuse(node);
-                self.roster.lock().halted.insert(node);
-            }
-        }
-    }
-
     /// Passes newly corrupted archive files and the durable contents of all disks to the monitor.
     pub(super) fn check_disks(&mut self, world: &World, full_check: bool) {
         let now = world.now_ms();
@@ -24,8 +14,8 @@ impl Observer {
             let node = corruption.node;
             let name = corruption.name.as_str();
             self.watch.was_durable(node, name, corruption.content.clone());
-            // An excused node may run on a copy of this disk, which lacks the file too.
-            for affected in self.excused.iter().chain([&node]) {
+            // A damaged node may run on a copy of this disk, which lacks the file too.
+            for affected in self.excused.union(&self.soundness.to_be_damaged).chain([&node]) {
                 self.retention.taken(*affected, name);
             }
         }
@@ -94,7 +84,10 @@ impl Observer {
             self.watch.complain(now, "fail-stop", violation);
 
             // A node that lost a file may continue with a shorter log. The Raft checkers detect it if the node votes too early.
-            if self.excused.contains(&host.id()) && !world.has_lost_file(host.id()) {
+            // A disk is watched before its fault too, because only its earlier content shows that it was replaced.
+            let is_watched =
+                self.excused.contains(&host.id()) || self.soundness.to_be_damaged.contains(&host.id());
+            if is_watched && !world.has_lost_file(host.id()) {
                 let violation = self.damaged.look(host.id(), host.disk(), all_have_met);
                 self.watch.complain(now, "fail-stop", violation);
             }

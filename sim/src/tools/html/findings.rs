@@ -4,7 +4,7 @@ use super::{escaped, folded};
 use crate::case::assessment::Assessment;
 use crate::case::related;
 use crate::case::verdict::Verdict;
-use crate::tools::findings::{self, seconds};
+use crate::tools::findings;
 use crate::tools::trade_findings;
 
 /// The violations, each with the events that concern it, and the faults that never struck.
@@ -12,14 +12,17 @@ pub(super) fn problems(assessment: &Assessment) -> String {
     let report = assessment.report;
     let violations = report.violations.iter().map(|violation| {
         let events = related::events(&report.timeline, violation);
-        let events: Vec<String> = events.iter().map(findings::event).collect();
+        let events: Vec<String> = events
+            .iter()
+            .map(|line| findings::event(line, &assessment.moments))
+            .collect();
         let events = if events.is_empty() {
             String::new()
         } else {
             format!("<pre>{}</pre>", escaped(&events.join("\n")))
         };
         let checker = escaped(violation.checker);
-        let at = seconds(violation.at_ms);
+        let at = assessment.moments.at(violation.at_ms);
         format!(
             "<li><b>{checker}</b> at {at}: {}{events}</li>",
             escaped(&violation.what)
@@ -28,7 +31,7 @@ pub(super) fn problems(assessment: &Assessment) -> String {
     let missed = assessment
         .missed
         .iter()
-        .map(|missed| item(&findings::missed(missed)));
+        .map(|missed| item(&findings::missed(missed, &assessment.moments)));
     section("Violations", "broken", violations) + &section("Faults that never struck", "", missed)
 }
 
@@ -48,15 +51,18 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
     );
     out += &section(findings::ALARMS, "", items(findings::alarms(assessment)));
     let mut summary = findings::agreement_summary(assessment);
-    let legend = assessment.agreement.as_ref().and_then(findings::table_legend);
-    summary.extend(legend.map(str::to_owned));
+    let tables = assessment.agreement.iter();
+    summary.extend(tables.flat_map(|agreement| findings::table_legend(assessment, agreement)));
     out += &section("Agreement", "", items(summary));
     let Some(agreement) = &assessment.agreement else {
         return out;
     };
     for fault in &agreement.faults {
-        out += &table(&findings::fault_heading(fault), &findings::fault_table(fault));
-        let waiting = findings::uncertified(fault);
+        out += &table(
+            &findings::fault_heading(fault, &assessment.moments),
+            &findings::fault_table(fault, &assessment.moments),
+        );
+        let waiting = findings::uncertified(fault, &assessment.moments);
         if !waiting.is_empty() {
             out += &format!("<p class=\"waiting\">{}</p>\n", escaped(&waiting.join(" ")));
         }
@@ -68,7 +74,7 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
 
 /// What the faults cost the clients.
 pub(super) fn availability(assessment: &Assessment) -> String {
-    let lines = assessment.availability.lines();
+    let lines = assessment.availability.lines(&assessment.moments);
     let latency = findings::latency(assessment);
 
     section(findings::AVAILABILITY, "", lines.iter().map(|line| item(line)))

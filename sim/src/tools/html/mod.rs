@@ -16,7 +16,7 @@ use crate::case::report::Report;
 use crate::case::run_report::RunReport;
 use crate::case::{Case, RunSpec};
 use crate::support::output::write_error;
-use crate::tools::findings::{self as text_findings, Detail, seconds};
+use crate::tools::findings::{self as text_findings, Detail};
 use crate::tools::text_report;
 
 /// The style sheet. Its colours are distinguishable with colour blindness.
@@ -105,7 +105,7 @@ pub(crate) fn page_with(
         }
         add(&format!(
             "<tr><td>{}</td><td>{}</td></tr>",
-            seconds(*at_ms),
+            assessment.moments.at(*at_ms),
             escaped(what)
         ));
     }

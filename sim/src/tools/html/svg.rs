@@ -9,11 +9,12 @@ use std::ops::{Range, RangeInclusive};
 
 use checkers::wording::counted;
 
-use super::{escaped, seconds};
+use super::escaped;
 use crate::case::RunSpec;
 use crate::case::agreement::AroundFault;
 use crate::case::run_report::RunReport;
 use crate::faults::Fault;
+use crate::faults::moments::Moments;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
 use crate::support::program_report::ProgramReport;
 use crate::tools::findings::{self, shortened};
@@ -55,6 +56,7 @@ pub(super) fn draw(
     if labels.is_some() || end_ms <= case.duration_ms {
         return picture(0..=end_ms);
     }
+    let moments = Moments::of(&run.report.timeline.events);
     format!(
         "{}<details{}><summary>the final checks, from {} to {}</summary>\n{}</details>",
         picture(0..=case.duration_ms),
@@ -63,8 +65,8 @@ pub(super) fn draw(
         } else {
             ""
         },
-        seconds(case.duration_ms),
-        seconds(end_ms),
+        moments.at(case.duration_ms),
+        moments.at(end_ms),
         picture(case.duration_ms..=end_ms)
     )
 }
@@ -90,6 +92,7 @@ fn picture(
     let seals_y = programs_y + to_f64(run.programs.len() as u64) * PROGRAM_HEIGHT;
     let mut canvas = Canvas {
         out: String::new(),
+        moments: Moments::of(&timeline.events),
         window: window.clone(),
         width,
         quiet_ms,
@@ -132,7 +135,7 @@ fn picture(
     {
         let title = format!(
             "{} {} violated: {}",
-            seconds(violation.at_ms),
+            canvas.moments.at(violation.at_ms),
             violation.checker,
             violation.what
         );
@@ -155,6 +158,7 @@ const PATTERNS: &str = "<defs><pattern id=\"paused\" width=\"6\" height=\"6\" pa
 
 struct Canvas {
     out: String,
+    moments: Moments,
     /// The width of the whole time axis, in pixels.
     width: f64,
     /// The virtual milliseconds that the picture shows.
@@ -254,8 +258,8 @@ impl Canvas {
             let until = changes.next().unwrap_or(self.end_ms);
             let title = format!(
                 "n{node} is cut off from the majority, {} to {}",
-                seconds(since),
-                seconds(until)
+                self.moments.at(since),
+                self.moments.at(until)
             );
             self.bar(since, until, y, 22.0, "url(#cut-off)", &title);
             if self.x(until) - self.x(since) > 52.0 {
@@ -277,9 +281,17 @@ impl Canvas {
         let step = steps.find(|step| to_f64(*step) * self.scale() * 1_000.0 >= 44.0);
         let in_seconds = self.window.start().div_ceil(1_000)..=self.window.end() / 1_000;
         let in_seconds = in_seconds.filter(|at| at.is_multiple_of(step.unwrap_or(300)));
-        let in_seconds: Vec<_> = in_seconds.map(|at| (at * 1_000, format!("{at} s"))).collect();
+        let mut own_labels = self.moments.hours(&self.window);
+        if !self.moments.has_day() {
+            own_labels.extend(in_seconds.map(|at| (at * 1_000, format!("{at} s"))));
+        } else if own_labels.len() < 2 {
+            own_labels = in_seconds
+                .map(|at| (at * 1_000, self.moments.at(at * 1_000)))
+                .collect();
+        }
+
         let mut next_free_x = 0.0;
-        for (at_ms, label) in labels.unwrap_or(&in_seconds) {
+        for (at_ms, label) in labels.unwrap_or(&own_labels) {
             let x = self.x(*at_ms);
             if x < next_free_x {
                 continue;
@@ -314,11 +326,15 @@ impl Canvas {
             let at = event.at_ms;
             match &event.what {
                 EventKind::Stopped(why) => {
-                    let title = format!("{} n{node} exited: {}", seconds(at), shortened(why, 300));
+                    let title = format!("{} n{node} exited: {}", self.moments.at(at), shortened(why, 300));
                     marks.push((at, "#c1121f", title));
                 }
                 EventKind::Paused(until) => {
-                    let title = format!("{} n{node} is paused until {}", seconds(at), seconds(*until));
+                    let title = format!(
+                        "{} n{node} is paused until {}",
+                        self.moments.at(at),
+                        self.moments.at(*until)
+                    );
                     pauses.push((at, *until, title));
                 }
                 EventKind::Sync { ms, failed } => {
@@ -327,13 +343,13 @@ impl Canvas {
                     } else {
                         ("#7a4a12", format!("a sync takes {ms} ms"))
                     };
-                    marks.push((at, colour, format!("{} n{node}: {what}", seconds(at))));
+                    marks.push((at, colour, format!("{} n{node}: {what}", self.moments.at(at))));
                 }
                 EventKind::Alarm(why) => {
                     marks.push((
                         at,
                         "#c1121f",
-                        format!("{} n{node} raises an alarm: {why}", seconds(at)),
+                        format!("{} n{node} raises an alarm: {why}", self.moments.at(at)),
                     ));
                 }
                 _ => {}
@@ -366,8 +382,8 @@ impl Canvas {
             NodePhase::Off(why) => shortened(why, 300),
             NodePhase::Is(_, term) => format!("term {term}"),
         };
-        let since = seconds(lasts.start);
-        let until = seconds(lasts.end);
+        let since = self.moments.at(lasts.start);
+        let until = self.moments.at(lasts.end);
         let title = format!("n{node} {what}, {since} to {until}: {detail}");
         self.bar(lasts.start, lasts.end, y, 22.0, colour, &title);
         let x = self.x(lasts.start);
@@ -444,8 +460,8 @@ impl Canvas {
         };
         let title = format!(
             "{key} {action}, sent to n{node} at {}, {what} at {}",
-            seconds(*asked_ms),
-            seconds(ended_ms)
+            self.moments.at(*asked_ms),
+            self.moments.at(ended_ms)
         );
         let sent_x = self.x(*asked_ms);
         let x = self.x(ended_ms);
@@ -482,7 +498,11 @@ impl Canvas {
             if !self.shows(since, until) {
                 continue;
             }
-            let title = format!("{fault}{leader_suffix}, {} to {}", seconds(since), seconds(until));
+            let title = format!(
+                "{fault}{leader_suffix}, {} to {}",
+                self.moments.at(since),
+                self.moments.at(until)
+            );
             let x = self.x(since);
             let width = (self.x(until) - self.x(since)).max(1.0);
             for node in nodes {
@@ -525,13 +545,13 @@ impl Canvas {
             let since = block.map(since);
             let certificate = match since {
                 Some(Some(since)) if since <= at => "; certified by then".to_owned(),
-                Some(Some(since)) => format!("; certified at {}", seconds(since)),
+                Some(Some(since)) => format!("; certified at {}", self.moments.at(since)),
                 Some(None) => "; never seen certified".to_owned(),
                 None => String::new(),
             };
             let title = format!(
                 "{} {asset} of epoch {epoch} sealed, version {version}{certificate}",
-                seconds(at)
+                self.moments.at(at)
             );
             let x = self.x(at);
             let height = 10.0 + 8.0 * to_f64((*version).min(3));
@@ -568,7 +588,7 @@ impl Canvas {
                     "<text x=\"{:.1}\" y=\"{:.0}\">{text}{}</text>",
                     x + 5.0,
                     self.seals_y + 10.0,
-                    tooltip(&findings::uncertified(fault).join(" "))
+                    tooltip(&findings::uncertified(fault, &self.moments).join(" "))
                 ));
             }
         }
@@ -607,7 +627,7 @@ impl Canvas {
             let row = (0..LABEL_ROWS)
                 .find(|row| self.row_ends[*row] < x)
                 .filter(|_| has_label);
-            let title = tooltip(&format!("{} {title}", seconds(event.at_ms)));
+            let title = tooltip(&format!("{} {title}", self.moments.at(event.at_ms)));
             let y = 36.0 + ROW_HEIGHT * to_f64(row.unwrap_or(LABEL_ROWS - 1) as u64);
             // The final checks' faults are hollow and pale, to keep them apart from the scenario's.
             let (dot, ink) = if event.at_ms > quiet {

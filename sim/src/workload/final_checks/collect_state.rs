@@ -79,6 +79,14 @@ impl Client {
                 .call_many(node, "balancing.proof?consistency=local", bodies.collect())
                 .await?;
             shown.proofs.extend(in_share().cloned().zip(answers));
+            if self.lacks_certificates {
+                // The proof of an uncertified block has the signatures so far, and proves nothing yet.
+                let certified = shown.blocks.iter().rfind(|block| block["certified"] == true);
+                let certified = certified.and_then(|block| block["index"].as_u64());
+                shown
+                    .proofs
+                    .retain(|_, proof| proof["header"]["index"].as_u64() <= certified);
+            }
             let is_in_share = |n: u64| n % nodes == position;
             let mut bodies_by_route = self.other_queries(&journals, is_in_share);
             // A node that joined later or was down has a token for the newest version, but none for versions that came in a snapshot.

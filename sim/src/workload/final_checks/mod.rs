@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use super::client::{Client, outcome_of};
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
-use crate::faults::timeline;
+use crate::faults::{shortage, timeline};
 use crate::workload::genesis::EPOCH_LENGTH_MS;
 use crate::workload::http::{NoResponse, Response};
+use checkers::consensus::recovery::CERTIFIED_MS;
 use checkers::history::{Operation, Outcome, Reported};
 use checkers::wording::{self, or_none};
 
@@ -332,11 +333,19 @@ impl Client {
         Ok(())
     }
 
-    /// Waits until every node reports every block as certified. Only the run's time limit bounds the wait.
+    /// Waits until every node reports every block as certified. Only the run's time limit bounds the wait, unless too few voters are sound.
+    /// It then gives them the usual time, because a damaged node may still sign.
     pub(super) async fn await_certificates(&mut self) {
+        let overdue_ms = self.time.now_ms() + CERTIFIED_MS;
         for node in self.healthy_nodes() {
             while !matches!(self.blocks(node).await, Ok(blocks) if blocks.iter().all(|block| block["certified"] == true))
             {
+                if self.lacks_certificates
+                    || (self.time.now_ms() > overdue_ms && shortage::lacks_signers_now())
+                {
+                    self.lacks_certificates = true;
+                    return;
+                }
                 self.pause(50..=100).await;
             }
         }
@@ -515,12 +524,7 @@ impl Client {
     pub(super) async fn check_alarmed_nodes(&mut self) -> Result<(), String> {
         let meter = self.community.meters[0].id.clone();
         let members = self.load.roster.lock().members.clone();
-        for node in self
-            .distrusted
-            .intersection(&members)
-            .copied()
-            .collect::<Vec<_>>()
-        {
+        for node in &self.load.distrusted_now() & &members {
             let deadline = tokio::time::Instant::now() + REQUEST_TIMEOUT + self.extra_patience;
             loop {
                 let status = "cluster.status?consistency=local";

@@ -30,10 +30,7 @@ impl Client {
     /// Creates the community and the probes' PPAs, retrying for as long as it takes. It avoids nodes whose disks may be irreparable, because hundreds of
     /// requests that time out on such a node would outlast the run.
     pub(super) async fn create_community(&mut self) {
-        let avoided = &self.distrusted | &self.load.excused;
-        if !self.load.roster.lock().members.is_subset(&avoided) {
-            self.distrusted = avoided;
-        }
+        self.avoids_damaged = true;
         let community = Arc::clone(&self.community);
         let upserts = community.upserts.iter().map(|body| ("asset.upsert", body));
         let of_probes = self.load.mix.probes_from_ms.map(|_| probes::contracts());

@@ -29,7 +29,7 @@ impl Client {
             .await;
         let leader = status.ok().and_then(|status| status.body["leader"].as_u64());
         leader
-            .filter(|leader| !self.distrusted.contains(leader))
+            .filter(|leader| !self.avoided().contains(leader))
             .unwrap_or(contacted)
     }
 

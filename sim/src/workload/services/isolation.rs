@@ -23,7 +23,7 @@ impl Workload {
         let mut reads = FuturesUnordered::new();
         loop {
             timeline::update_cut_off(&mut cursor, &mut cut_off);
-            for node in cut_off.difference(&self.load.distrusted) {
+            for node in cut_off.difference(&self.load.distrusted_now()) {
                 reads.push(self.read_patiently(*node));
             }
             let next = tokio::time::Instant::now() + INTERVAL;

@@ -112,7 +112,7 @@ impl Client {
 
     /// Whether a service must work after the faults. With fewer sound voters or disks, it may lack a quorum or a file.
     fn is_cluster_intact(&self) -> bool {
-        self.load.unmoved && self.load.excused.is_empty() && self.load.roster.lock().halted.is_empty()
+        self.load.unmoved && self.load.excused_now().is_empty()
     }
 
     /// Sends a request once, and returns the response if it is a success.

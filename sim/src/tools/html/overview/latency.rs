@@ -1,4 +1,6 @@
 //! The third panel: a mark for each write, at the time when it was sent and at the height of its latency.
+//!
+//! A trade's meter values count from when they were due, because they also wait for earlier attempts and requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,23 +56,45 @@ struct Write {
     took_ms: u64,
 }
 
-pub(super) fn draw(canvas: &mut Canvas, timeline: &Timeline) {
+/// The writes that began before `end_ms`.
+fn writes(timeline: &Timeline, end_ms: u64) -> BTreeMap<Outcome, Vec<Write>> {
     let mut by_outcome: BTreeMap<Outcome, Vec<Write>> = BTreeMap::new();
     for event in &timeline.events {
-        if let EventKind::Attempt(attempt) = &event.what
-            && attempt.is_write()
-            && attempt.asked_ms < canvas.end_ms
-        {
-            by_outcome
-                .entry(Outcome::of(&attempt.heard))
-                .or_default()
-                .push(Write {
+        match &event.what {
+            EventKind::Attempt(attempt) if attempt.is_write() => {
+                let write = Write {
                     node: attempt.node,
                     sent_ms: attempt.asked_ms,
                     took_ms: event.at_ms.saturating_sub(attempt.asked_ms).max(1),
-                });
+                };
+                by_outcome
+                    .entry(Outcome::of(&attempt.heard))
+                    .or_default()
+                    .push(write);
+            }
+            // A client records this right after the attempt that was confirmed.
+            EventKind::ValuesConfirmed { due_ms, .. } => {
+                if let Some(write) = by_outcome
+                    .get_mut(&Outcome::Confirmed)
+                    .and_then(|writes| writes.last_mut())
+                {
+                    write.sent_ms = *due_ms;
+                    write.took_ms = event.at_ms.saturating_sub(*due_ms).max(1);
+                }
+            }
+            _ => {}
         }
     }
+
+    for writes in by_outcome.values_mut() {
+        writes.retain(|write| write.sent_ms < end_ms);
+    }
+    by_outcome.retain(|_, writes| !writes.is_empty());
+    by_outcome
+}
+
+pub(super) fn draw(canvas: &mut Canvas, timeline: &Timeline) {
+    let by_outcome = writes(timeline, canvas.end_ms);
     let Some(longest_ms) = by_outcome.values().flatten().map(|write| write.took_ms).max() else {
         return;
     };

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::canvas::{Anchor, BLUE, Canvas, GREY, LEFT, PURPLE, swatch, text_width};
+use super::canvas::{Anchor, BLUE, Canvas, GREY, LEFT, PURPLE, RED, swatch, text_width};
+use crate::faults::moments::Moments;
 use crate::faults::timeline::{EventKind, NodePhase, Role, Timeline};
-use crate::tools::findings::seconds;
 
 const ROW_HEIGHT: f64 = 20.0;
 
@@ -14,6 +14,7 @@ enum State {
     Leader,
     Follower,
     NoLeader,
+    Alarmed,
     CutOff,
     Paused,
     Down,
@@ -25,6 +26,7 @@ impl State {
             State::Leader => BLUE,
             State::Follower => "#cfe3f2",
             State::NoLeader => "#f6d58a",
+            State::Alarmed => RED,
             State::CutOff => PURPLE,
             State::Paused => "#cc79a7",
             State::Down => "#8a8f98",
@@ -36,6 +38,7 @@ impl State {
             State::Leader => "leader",
             State::Follower => "follower",
             State::NoLeader => "knows no leader",
+            State::Alarmed => "alarm",
             State::CutOff => "cut off",
             State::Paused => "paused",
             State::Down => "down",
@@ -58,6 +61,7 @@ pub(super) fn draw(canvas: &mut Canvas, timeline: &Timeline, nodes: &[u64]) {
         .map(|state| (swatch(state.colour(), 10.0), state.name().to_owned()));
     canvas.heading("Who leads", &Vec::from_iter(legend));
 
+    let moments = Moments::of(&timeline.events);
     for (node, row) in nodes.iter().zip(rows) {
         let y = canvas.y;
         canvas.text(LEFT - 8.0, y + 13.0, Anchor::End, GREY, &format!("n{node}"));
@@ -70,8 +74,8 @@ pub(super) fn draw(canvas: &mut Canvas, timeline: &Timeline, nodes: &[u64]) {
             let title = format!(
                 "n{node}: {}, {} to {}",
                 state.name(),
-                seconds(lasts.start),
-                seconds(lasts.end)
+                moments.at(lasts.start),
+                moments.at(lasts.end)
             );
             canvas.bar(&lasts, y, ROW_HEIGHT - 3.0, state.colour(), &title);
 
@@ -100,6 +104,8 @@ fn bars(timeline: &Timeline, node: u64, end_ms: u64) -> Vec<Bar> {
     let periods = life.iter().map(|(lasts, _)| lasts).chain(&pauses);
     let mut edges = BTreeSet::from_iter(periods.flat_map(|lasts| [lasts.start, lasts.end]));
     edges.extend(cut_off_changes.iter().map(|(at_ms, _)| *at_ms));
+    let alarm_ms = timeline.first_alarm_ms(node);
+    edges.extend(alarm_ms);
 
     let mut bars = Vec::new();
     for (&from_ms, &until_ms) in edges.range(..end_ms).zip(edges.iter().skip(1)) {
@@ -122,6 +128,9 @@ fn bars(timeline: &Timeline, node: u64, end_ms: u64) -> Vec<Bar> {
             ),
             _ if is_cut_off => (State::CutOff, String::new()),
             NodePhase::Is(Role::Leads, term) => (State::Leader, format!("leads, term {term}")),
+            NodePhase::Is(Role::Follows, _) if alarm_ms.is_some_and(|at_ms| at_ms <= from_ms) => {
+                (State::Alarmed, "follows, but has stopped signing".to_owned())
+            }
             NodePhase::Is(Role::Follows, _) => (State::Follower, String::new()),
             NodePhase::Is(Role::Seeks, _) => (State::NoLeader, String::new()),
         };

@@ -9,18 +9,20 @@ mod series;
 
 use self::canvas::{Anchor, Canvas, GREY, LEFT, PURPLE, WIDTH, round_step, text_width};
 use self::gap::Gap;
+use self::sealed::Alarm;
 use crate::case::RunSpec;
 use crate::case::assessment::Assessment;
 use crate::case::run_report::RunReport;
+use crate::faults::moments::Moments;
 use crate::faults::spans::Span;
 use crate::faults::timeline::EventKind;
-use crate::tools::findings::{seconds, shortened};
+use crate::tools::findings::shortened;
 use crate::trade::amounts::exact;
 
 /// The height of the strip that names a fault.
 const STRIP_HEIGHT: f64 = 24.0;
 
-/// Draws the picture as SVG. `axis` replaces the time axis's labels, which are seconds otherwise.
+/// Draws the picture as SVG. `axis` replaces the time axis's labels, which are seconds or a day's hours otherwise.
 pub(super) fn draw(
     case: &RunSpec,
     run: &RunReport,
@@ -43,14 +45,20 @@ pub(super) fn draw(
             &series,
             run.deliveries.last_change_ms().is_some(),
             gap.as_ref(),
+            &alarms(case, assessment),
         );
     }
     leaders::draw(&mut panels, timeline, &timeline.nodes(case.nodes));
     latency::draw(&mut panels, timeline);
 
     let mut background = Canvas::new(end_ms, panels.y);
-    shade_faults(&mut background, &spans, gap.as_ref());
-    label_axis(&mut background, axis.unwrap_or(&in_seconds(end_ms)));
+    shade_faults(&mut background, &spans, gap.as_ref(), &assessment.moments);
+    let own_axis = if assessment.moments.has_day() {
+        assessment.moments.hours(&(0..=end_ms))
+    } else {
+        in_seconds(end_ms)
+    };
+    label_axis(&mut background, axis.unwrap_or(&own_axis));
 
     format!(
         "<div class=\"overview\"><svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {:.0}\" font-size=\"13\" \
@@ -59,6 +67,22 @@ pub(super) fn draw(
         background.svg,
         panels.svg
     )
+}
+
+/// Each node's first alarm, in chronological order.
+fn alarms(case: &RunSpec, assessment: &Assessment) -> Vec<Alarm> {
+    let timeline = &assessment.report.timeline;
+    let first = |node| {
+        Some(Alarm {
+            node,
+            at_ms: timeline.first_alarm_ms(node)?,
+            meaning: assessment.meaning_of_alarm(node),
+        })
+    };
+
+    let mut alarms = Vec::from_iter(timeline.nodes(case.nodes).into_iter().filter_map(first));
+    alarms.sort_by_key(|alarm| alarm.at_ms);
+    alarms
 }
 
 /// The picture covers the scenario. It reaches into the final checks only to show a catch-up, a trade's last correction or a violation.
@@ -79,7 +103,7 @@ fn end_ms(case: &RunSpec, run: &RunReport, gap: Option<&Gap>) -> u64 {
 }
 
 /// Shades all faults down to the canvas's cursor. Names the one with the widest gap, or else the longest.
-fn shade_faults(canvas: &mut Canvas, spans: &[Span], gap: Option<&Gap>) {
+fn shade_faults(canvas: &mut Canvas, spans: &[Span], gap: Option<&Gap>, moments: &Moments) {
     let named = match gap {
         Some(gap) => spans
             .iter()
@@ -92,8 +116,8 @@ fn shade_faults(canvas: &mut Canvas, spans: &[Span], gap: Option<&Gap>) {
         format!(
             "{}, {} to {}",
             span.describe(),
-            seconds(span.lasts.start),
-            seconds(span.lasts.end)
+            moments.at(span.lasts.start),
+            moments.at(span.lasts.end)
         )
     };
     for span in spans {

@@ -14,11 +14,28 @@ const HEIGHT: f64 = 220.0;
 const GREEN: &str = "#00704f";
 
 /// Each kind of line with its colour, thickness and meaning. The thinner ones come later, so that they stay visible.
-const LINES: [(Standing, &str, f64, &str); 3] = [
+const LINES: [(Standing, &str, f64, &str); 4] = [
     (Standing::Current, "#56b4e9", 5.0, "same results"),
     (Standing::Behind, PURPLE, 2.0, "behind"),
     (Standing::Differs, RED, 2.0, "different results"),
+    (Standing::Alarmed, RED, 2.5, "alarm, not signing"),
 ];
+
+/// A node's first alarm.
+pub(super) struct Alarm {
+    pub(super) node: u64,
+    pub(super) at_ms: u64,
+    pub(super) meaning: &'static str,
+}
+
+/// The line of a node with an alarm lies on top of the others', which must show through.
+fn dashes(standing: Standing) -> &'static str {
+    if standing == Standing::Alarmed {
+        "6 4"
+    } else {
+        "none"
+    }
+}
 
 /// The vertical axis.
 struct Scale {
@@ -50,14 +67,20 @@ pub(super) fn draw(
     series: &BTreeMap<u64, Vec<Sample>>,
     is_energy: bool,
     gap: Option<&Gap>,
+    alarms: &[Alarm],
 ) {
     let samples = || series.values().flatten();
     let used = LINES
         .iter()
         .filter(|(standing, ..)| samples().any(|sample| sample.standing == *standing));
-    let legend = Vec::from_iter(
-        used.map(|&(_, colour, thickness, meaning)| (swatch(colour, thickness), meaning.to_owned())),
-    );
+    let legend = Vec::from_iter(used.map(|&(standing, colour, thickness, meaning)| {
+        let shape = format!(
+            r#"<g stroke-dasharray="{}">{}</g>"#,
+            dashes(standing),
+            swatch(colour, thickness)
+        );
+        (shape, meaning.to_owned())
+    }));
     canvas.heading(
         if is_energy {
             "PPA energy sealed on each node"
@@ -86,7 +109,7 @@ pub(super) fn draw(
             if !path.is_empty() {
                 let title = tooltip(&format!("n{node}: {meaning}"));
                 canvas.add(&format!(
-                    r#"<path d="{path}" fill="none" stroke="{colour}" stroke-width="{thickness}" stroke-linejoin="round">{title}</path>"#
+                    r#"<path d="{path}" fill="none" stroke="{colour}" stroke-width="{thickness}" stroke-dasharray="{}" stroke-linejoin="round">{title}</path>"#, dashes(standing)
                 ));
             }
         }
@@ -96,6 +119,7 @@ pub(super) fn draw(
         annotate_gap(canvas, &scale, gap);
     }
     annotate_difference(canvas, &scale, series);
+    annotate_alarms(canvas, &scale, series, alarms);
     canvas.y = scale.bottom + 20.0;
 }
 
@@ -183,6 +207,38 @@ fn annotate_difference(canvas: &mut Canvas, scale: &Scale, series: &BTreeMap<u64
             RED,
             &text,
         );
+    }
+}
+
+/// Marks each alarm on its node's line. The labels are at the top, where they cover no line that is still rising.
+fn annotate_alarms(
+    canvas: &mut Canvas,
+    scale: &Scale,
+    series: &BTreeMap<u64, Vec<Sample>>,
+    alarms: &[Alarm],
+) {
+    let mut label_y = scale.y(scale.max) + 14.0;
+    for Alarm { node, at_ms, meaning } in alarms {
+        let samples = series.get(node).map_or(&[][..], Vec::as_slice);
+        let Some(sample) = samples.iter().find(|sample| sample.at_ms >= *at_ms) else {
+            continue;
+        };
+
+        let x = canvas.x(*at_ms);
+        let y = scale.y(sample.value);
+        canvas.add(&format!(
+            r#"<path d="M{x:.1} {:.1}V{y:.1}" stroke="{RED}"/>"#,
+            label_y + 4.0
+        ));
+        canvas.place(x, y, &ring(RED));
+        canvas.label(
+            x - 6.0,
+            label_y,
+            Anchor::Start,
+            RED,
+            &format!("alarm on n{node}: {meaning}"),
+        );
+        label_y += 16.0;
     }
 }
 

@@ -18,6 +18,8 @@ pub(super) enum Standing {
     Behind,
     /// Its digest differs, however small the difference in energy is.
     Differs,
+    /// It has raised an alarm, and no longer signs what its ledger has.
+    Alarmed,
     /// The node is down, or hasn't read its disk yet.
     Absent,
 }
@@ -35,6 +37,7 @@ struct NodeState {
     is_present: bool,
     block: Option<u64>,
     differs: bool,
+    has_alarm: bool,
 }
 
 /// The value to plot for a node.
@@ -85,6 +88,7 @@ impl NodeState {
         match event {
             EventKind::Up => self.is_present = self.block.is_none(),
             EventKind::Down | EventKind::Stopped(_) => self.is_present = false,
+            EventKind::Alarm(_) => self.has_alarm = true,
             EventKind::NewestBlock { index, digest, .. } => {
                 self.is_present = true;
                 self.block = Some(*index);
@@ -101,6 +105,8 @@ impl NodeState {
             Standing::Absent
         } else if self.differs {
             Standing::Differs
+        } else if self.has_alarm {
+            Standing::Alarmed
         } else if self.block < newest {
             Standing::Behind
         } else {

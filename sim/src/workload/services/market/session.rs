@@ -164,9 +164,11 @@ impl Session {
         body: &Value,
         timeout_ms: u64,
     ) -> Result<Response, NoResponse> {
-        if !self.is_served || self.rng.below(4) == 0 {
-            let trusted = &self.load.roster.lock().members - &self.load.distrusted;
-            self.node = *self.rng.pick(&Vec::from_iter(trusted));
+        if !self.is_served || self.load.distrusted_now().contains(&self.node) || self.rng.below(4) == 0 {
+            let trusted = &self.load.roster.lock().members - &self.load.distrusted_now();
+            if !trusted.is_empty() {
+                self.node = *self.rng.pick(&Vec::from_iter(trusted));
+            }
         }
         self.is_served = false;
         let node = self.node;

@@ -1,0 +1,103 @@
+//! How a report gives a moment of a run: in virtual seconds, or in a scenario with a `day` as that day's time. Waits are always virtual.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use super::clock::Clock;
+use super::duration::duration;
+use super::timeline::{Event, EventKind};
+
+/// Formats the moments of one run.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Moments(Option<Arc<Clock>>);
+
+impl Moments {
+    pub(crate) fn on(clock: Clock) -> Self {
+        Moments(Some(Arc::new(clock)))
+    }
+
+    /// The moments of the run with these events.
+    pub(crate) fn of(events: &[Event]) -> Self {
+        match events.first().map(|event| &event.what) {
+            Some(EventKind::Day(moments)) => moments.clone(),
+            _ => Moments::default(),
+        }
+    }
+
+    pub(crate) fn has_day(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// The same day, begun at another virtual time.
+    pub(crate) fn starting_at(&self, start_ms: u64) -> Self {
+        let moved = |clock: &Clock| Arc::new(clock.clone().starting_at(start_ms));
+        Moments(self.0.as_deref().map(moved))
+    }
+
+    /// `48.000 s` or `12:00`. A moment outside the day is given in virtual seconds from its start or end.
+    pub(crate) fn at(&self, at_ms: u64) -> String {
+        let Some(clock) = &self.0 else {
+            return seconds(at_ms);
+        };
+
+        let day = clock.span_ms();
+        if at_ms < day.start {
+            format!("00:00 - {}", seconds(day.start - at_ms))
+        } else if at_ms > day.end {
+            format!("24:00 + {}", seconds(at_ms - day.end))
+        } else {
+            clock.exact_time(at_ms)
+        }
+    }
+
+    /// Like [`Moments::at`], as a scenario would write it: `48s` or `12:00`.
+    pub(crate) fn as_written(&self, at_ms: u64) -> String {
+        if self.has_day() {
+            self.at(at_ms)
+        } else {
+            duration(at_ms)
+        }
+    }
+
+    /// The labels of the day's whole hours within a window, for a time axis.
+    pub(crate) fn hours(&self, window: &RangeInclusive<u64>) -> Vec<(u64, String)> {
+        let Some(clock) = &self.0 else {
+            return Vec::new();
+        };
+
+        let day = clock.span_ms();
+        let hours_ms = (day.start..=day.end).step_by(4 * clock.quarter_ms as usize);
+        let shown_ms = hours_ms.filter(|at_ms| window.contains(at_ms));
+        shown_ms.map(|at_ms| (at_ms, self.at(at_ms))).collect()
+    }
+}
+
+/// Formats a time as seconds with three decimals.
+pub(crate) fn seconds(ms: u64) -> String {
+    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_minute_of_a_day_comes_back_as_it_was_written() {
+        let spring = (0..120).chain(180..1_440);
+        let clock = Clock::new(1, spring.clone().step_by(15).collect(), 1_000).starting_at(3_000);
+        let moments = Moments::on(clock.clone());
+        for minute in spring.chain([1_440]) {
+            let at_ms = clock.at(minute).unwrap();
+            assert_eq!(
+                moments.at(at_ms),
+                format!("{:02}:{:02}", minute / 60, minute % 60)
+            );
+        }
+
+        let others = [2_500, 3_010, 95_250].map(|at_ms| moments.at(at_ms));
+        assert_eq!(others, ["00:00 - 0.500 s", "00:00:09", "24:00 + 0.250 s"]);
+        assert_eq!(moments.starting_at(0).at(4_000), "01:00");
+        assert_eq!(Moments::default().at(48_000), "48.000 s");
+    }
+}
