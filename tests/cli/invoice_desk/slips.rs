@@ -16,12 +16,12 @@ impl Desk {
             desk.add_ppa(buyer, 1_000_000, term.clone());
         }
 
-        desk.book(term.clone(), &[("roof", -900_000), ("ann", 0), ("ben", 0)]);
+        desk.book(term, &[("roof", -900_000), ("ann", 0), ("ben", 0)]);
         for month in 1..=months {
             let day = days(month).start;
             desk.book(day..day + 1, &[("ann", 100_000), ("ben", 50_000)]);
+            desk.seal(days(month));
         }
-        desk.seal(term);
         desk
     }
 
@@ -177,6 +177,7 @@ fn a_draft_that_counts_as_sent_is_named() {
         0,
         "warning: this proof continues sent/draft.proof.json",
     );
+    desk.says(&invoice("jan", "ben", 2), 1, "delete that draft");
 
     desk.remove("sent/draft.proof.json");
     desk.quietly(&format!("{} --force", bill_command(1, "jan")));
@@ -209,8 +210,31 @@ fn a_missing_invoice_is_named_unless_the_pages_are_kept_elsewhere() {
 }
 
 #[test]
+fn no_invoice_is_missed_from_before_the_folders_first_page() {
+    let desk = Desk::with_months(4);
+    desk.quietly(&bill_command(1, "jan"));
+    desk.correct("ann", 1, 90_000);
+    for (month, name) in [(2, "feb"), (3, "mar"), (4, "apr")] {
+        desk.quietly(&bill_command(month, name));
+    }
+
+    // The first page corrects January, whose pages are kept elsewhere.
+    desk.quietly(&invoice("feb", "ann", 1));
+    desk.quietly(&invoice("feb", "ben", 2));
+
+    let said = desk.says(
+        &invoice("apr", "ann", 3),
+        0,
+        "no invoice from sent/mar.proof.json",
+    );
+    assert!(!said.contains("sent/jan"), "{said}");
+}
+
+#[test]
 fn a_correction_has_the_vat_of_its_first_invoice() {
     let desk = Desk::with_months(2);
+    // A user's note may begin with the character that marks the notes about a correction.
+    desk.write_letterhead("roof.toml", 19, "\u{2063}Standard rate.");
     desk.quietly(&bill_command(1, "jan"));
     desk.quietly(&invoice("jan", "ann", 1));
 

@@ -1,7 +1,7 @@
 //! Decides whether a proof is fit for an invoice.
 
 use crate::cli::Failure;
-use server::bill::{Bill, Invalid, Proof};
+use server::bill::{Bill, Invalid, Proof, Unconfirmed};
 
 /// Why it isn't, and how to get one that is.
 pub(super) fn why_unfit(proof: &Proof) -> Result<Option<String>, Failure> {
@@ -15,9 +15,14 @@ pub(super) fn why_unfit(proof: &Proof) -> Result<Option<String>, Failure> {
         Some(format!(
             "the bill is not final: {why}. Seal its period, and make it {AGAIN}"
         ))
+    } else if bill.why_unconfirmed() == Some(Unconfirmed::Earlier) {
+        Some(format!(
+            "no quorum of voters has confirmed the earlier bill that it continues, so that one can't have been invoiced. \
+             If it is a draft, delete its proof, and make this bill {AGAIN}"
+        ))
     } else if bill.why_unconfirmed().is_some() {
         Some(format!(
-            "no quorum of voters has confirmed the bill, or the earlier one that it corrects. Make it {AGAIN}"
+            "no quorum of voters has confirmed the bill. Make it {AGAIN}"
         ))
     } else {
         None

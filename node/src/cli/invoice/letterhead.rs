@@ -8,6 +8,7 @@ use serde::Deserialize;
 use study::{Share, toml_file};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::vat;
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
 use server::bill::ppa_invoice::Letterhead;
@@ -97,7 +98,7 @@ fn parse(text: &str) -> Result<Letterheads, Failure> {
     let common = Letterhead {
         issuer,
         payment: lines(payment),
-        vat_notes: lines(vat_note),
+        vat_notes: vat_note.unwrap_or_default().lines().map(vat::unmarked).collect(),
         currency: currency.to_owned(),
         vat_rate: file.vat.0,
         ..Letterhead::default()

@@ -101,7 +101,15 @@ impl Command {
 
         let found = self.read_pages(proof_file, &proof, number);
         let mut others = customers::all(&proof, &letterheads.by_asset, &found.others)?;
-        let buyer = customers::choose(self.to.as_deref(), &proof, &others)?;
+        let chosen = customers::choose(self.to.as_deref(), &proof, &others);
+        // Otherwise the refusal would suggest that the buyer owes nothing.
+        if matches!(chosen, Err(Failure::Refused(_))) && fitness::continues_draft(&proof) {
+            warn(
+                "this proof continues a bill that wasn't final, and leaves out what that one charged. \
+                 Unless you sent an invoice for it, delete that draft, and make the later bills again with --force",
+            );
+        }
+        let buyer = chosen?;
         others.remove(&buyer);
         let Some(letterhead) = letterheads.by_asset.get(&buyer) else {
             let why = format!("it lacks this buyer; add a table [customer.{buyer:?}] with a `name`");

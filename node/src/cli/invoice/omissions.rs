@@ -8,7 +8,7 @@ use super::history::{Claim, Gap, History, Page, has_fee, version};
 use super::pages::folder_of;
 use crate::cli::bill::{self, Version};
 use crate::cli::support::input_limit::InputLimit;
-use server::bill::ppa_invoice::Letterhead;
+use server::bill::ppa_invoice::{Letterhead, Part};
 use server::bill::{Period, Proof};
 
 const DRAFT_ADVICE: &str = "Unless you sent an invoice for it, delete that draft, make the later bills again with --force, \
@@ -41,7 +41,7 @@ impl Desk<'_> {
         let buyer = &self.claim.supply.buyer;
         let gap = History::of(self.older_pages(), buyer)
             .gap(self.claim)
-            .filter(|gap| self.keeps_pages_here(&gap.part.period));
+            .filter(|gap| gap.newest.is_some() || self.keeps_pages_here(&gap.part.period));
 
         let gap_start = gap
             .as_ref()
@@ -80,23 +80,29 @@ impl Desk<'_> {
         self.pages.split_last().map_or(&[], |(_, older)| older)
     }
 
+    /// The periods that the older pages bill. Their corrections don't tell where the pages of the corrected periods are kept.
+    fn billed_here(&self) -> impl Iterator<Item = &Part> {
+        let pages = self.older_pages().iter();
+        pages.filter_map(|page| page.invoice.supply.billed.as_ref())
+    }
+
     /// Sellers may keep their pages elsewhere, so a missing one means something only beside another of its time.
     fn keeps_pages_here(&self, period: &Period) -> bool {
-        let mut parts = self
-            .older_pages()
-            .iter()
-            .flat_map(|page| page.invoice.supply.parts());
-        parts.any(|part| part.period.first <= period.last)
+        self.billed_here().any(|part| part.period.first <= period.last)
+    }
+
+    /// A correction's page is of the time when its proof was made, even if its period is older than all pages here.
+    fn expects_pages_of(&self, proof: &Proof) -> bool {
+        self.keeps_pages_here(&proof.period)
+            || self.billed_here().any(|part| version(part) < Version::of(proof))
     }
 
     /// When the previous period was billed. Its invoices have checked the proofs before it, which are too large to read each time.
     fn previous_round(&self) -> Option<Version> {
         let new = self.claim.supply.billed.as_ref()?;
-        let billed = self
-            .older_pages()
-            .iter()
-            .filter_map(|page| page.invoice.supply.billed.as_ref());
-        let earlier = billed.filter(|part| part.period.last < new.period.first);
+        let earlier = self
+            .billed_here()
+            .filter(|part| part.period.last < new.period.first);
         earlier.max_by_key(|part| part.period.last).map(version)
     }
 
@@ -111,7 +117,7 @@ impl Desk<'_> {
         for (file, other) in bill::proofs_up_to(self.proof, start, folder, self.limit) {
             let version = Version::of(&other);
             let is_own_bill = version == Version::of(self.proof) && other.period == self.proof.period;
-            if is_own_bill {
+            if is_own_bill || !self.expects_pages_of(&other) {
                 continue;
             }
 

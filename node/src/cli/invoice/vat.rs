@@ -21,7 +21,8 @@ pub(super) fn inherit(invoice: &mut Invoice, first: &Invoice) {
             invoice.correction_vat_rate = Some(rate);
         }
         if notes != letterhead.vat_notes {
-            remarks.extend(notes.iter().map(|note| format!("For the correction: {note}")));
+            let worded = notes.iter().filter(|note| !note.trim().is_empty());
+            remarks.extend(worded.map(|note| format!("For the correction: {note}")));
         }
     } else {
         letterhead.vat_rate = rate;
@@ -30,6 +31,11 @@ pub(super) fn inherit(invoice: &mut Invoice, first: &Invoice) {
 
     let marked = remarks.iter().map(|remark| format!("{REMARK}{remark}"));
     letterhead.vat_notes.extend(marked);
+}
+
+/// A line of a letterhead's `vat_note`, which can then no longer be mistaken for a note about a correction.
+pub(super) fn unmarked(line: &str) -> String {
+    line.trim_start_matches(REMARK).to_owned()
 }
 
 /// The notes that came from a letterhead's `vat_note`.
