@@ -72,3 +72,25 @@ fn gate_the_choice_of_final_checks_changes_nothing_earlier() {
 fn no_fault_but_join_changes_anything_before_its_time() {
     assert_past_is_unchanged("", names().filter(|name| *name != "join"));
 }
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_invalid_requests_are_sent_amid_the_faults_whatever_the_orders() {
+    let first_invalid_s = |faults: &str| {
+        let scenario = format!("title = 't'\nnodes = 3\nclients = 1\nduration = '3s'\nfault = [{faults}]");
+        let folder = Folder::with(&[("s.toml", &scenario)]);
+        folder.run("scenario s.toml --log s.log", 0);
+
+        let log = folder.read("s.log");
+        let line = log
+            .lines()
+            .find(|line| line.contains("admin submits RegisterNode"));
+        let seconds = line.and_then(|line| line.split_whitespace().next());
+        seconds.expect("a request").parse::<f64>().expect("a time")
+    };
+
+    let without_order_s = first_invalid_s("");
+    assert!(without_order_s < 3.0, "{without_order_s}");
+    let with_order_s = first_invalid_s("{ at = '2900ms', do = 'snapshot', node = 1 }");
+    assert_eq!(with_order_s.to_string(), without_order_s.to_string());
+}

@@ -276,6 +276,8 @@ fn simulate(
     let mut created_ms = BTreeMap::new();
     let mut failure = None;
     let mut lacks_signers = false;
+    // What the sound nodes have sealed, if they are too few to certify it.
+    let mut uncertified = None;
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
         world.step()?;
         let now = world.now_ms();
@@ -300,23 +302,36 @@ fn simulate(
         if let Some(head) = heads.max() {
             created_ms.entry(head).or_insert(now);
         }
+        let read_if_settled = |needs_certificate| {
+            let healthy = shared.cluster.healthy();
+            if !shared.is_done.get() || !is_settled(&world, &view, &healthy, scenario, needs_certificate) {
+                return None;
+            }
+            let gateway = view.gateway(*healthy.first()?)?;
+            Some(read(
+                &gateway.ledger().read(),
+                &shared.replay.borrow(),
+                &created_ms,
+            ))
+        };
         if let Some(why) = world.clients_failed() {
             failure = Some(("answers", why));
         } else if now > limit_ms && !observer.has_sound_quorum() {
             lacks_signers = true;
+            match read_if_settled(false).transpose() {
+                Ok(read) => uncertified = read,
+                Err(what) => failure = Some(("durability", what)),
+            }
             break;
         } else if now > limit_ms {
             let what = format!(
                 "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
             );
             failure = Some(("liveness", what));
-        } else if shared.is_done.get()
-            && programs.have_ended()
-            && let healthy = shared.cluster.healthy()
-            && is_settled(&world, &view, &healthy, scenario)
-            && let Some(gateway) = healthy.first().and_then(|node| view.gateway(*node))
+        } else if programs.have_ended()
+            && let Some(result) = read_if_settled(true)
         {
-            match read(&gateway.ledger().read(), &shared.replay.borrow(), &created_ms) {
+            match result {
                 Ok(read) => *epochs = Some(read),
                 Err(what) => failure = Some(("durability", what)),
             }
@@ -361,17 +376,20 @@ fn simulate(
         evidence.leave_out(*node, "it is not a member at the end", &["agreement", "liveness"]);
     }
     report.add_evidence(evidence);
-    match epochs {
-        Some(epochs) => {
-            let values = epochs.iter().map(|epoch| epoch.booked.len() as u64).sum();
+    match epochs.as_ref().or(uncertified.as_ref()) {
+        Some(sealed) => {
+            let values = sealed.iter().map(|epoch| epoch.booked.len() as u64).sum();
             report.checked("durability", values, "acknowledged value(s) found in the ledger");
-            report.checked(
-                "liveness",
-                epochs.len() as u64,
-                "quarter-hour(s) sealed and certified",
-            );
         }
-        None => report.end_early(&["agreement", "books", "durability", "liveness"]),
+        None => report.end_early(&["agreement", "durability"]),
+    }
+    match epochs {
+        Some(epochs) => report.checked(
+            "liveness",
+            epochs.len() as u64,
+            "quarter-hour(s) sealed and certified",
+        ),
+        None => report.end_early(&["books", "liveness"]),
     }
     if lacks_signers {
         report.count(NEVER_BILLED, 1);
@@ -388,8 +406,14 @@ fn simulate(
     Ok(run)
 }
 
-/// Whether every healthy node is running, has sealed everything, and has the same newest block and its certificate.
-fn is_settled(world: &World, view: &ClusterView, healthy: &BTreeSet<u64>, scenario: &Scenario) -> bool {
+/// Whether every healthy node is running, has sealed everything, and has the same newest block, with its certificate if it needs one.
+fn is_settled(
+    world: &World,
+    view: &ClusterView,
+    healthy: &BTreeSet<u64>,
+    scenario: &Scenario,
+    needs_certificate: bool,
+) -> bool {
     let hosts = world.nodes().iter().filter(|host| healthy.contains(&host.id()));
     let certified = hosts.map(|host| {
         let ledger = view
@@ -404,7 +428,8 @@ fn is_settled(world: &World, view: &ClusterView, healthy: &BTreeSet<u64>, scenar
             .filter_map(|epoch| Epoch::new(epoch).ok());
         let is_sealed = epochs.all(|epoch| ledger.open_assets(epoch).iter().all(|asset| *asset == *ROOT));
         let head = ledger.head()?.header.index;
-        (is_sealed && ledger.certified() == Some(head)).then_some((head, ledger.applied()))
+        let lacks_certificate = needs_certificate && ledger.certified() != Some(head);
+        (is_sealed && !lacks_certificate).then_some((head, ledger.applied()))
     });
     let certified: BTreeSet<_> = certified.collect();
     certified.len() == 1 && !certified.contains(&None)

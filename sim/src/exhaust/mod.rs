@@ -164,12 +164,7 @@ impl Arguments {
     ) -> io::Result<Vec<T>> {
         let total = items.len();
         let counts = Mutex::new((0, 0));
-        let show = |(done, failed): (usize, usize)| {
-            eprint!(
-                "
-{done} of {total} {noun}, {failed} failed "
-            )
-        };
+        let show = |(done, failed): (usize, usize)| eprint!("\r{done} of {total} {noun}, {failed} failed ");
         show((0, 0));
 
         let runs = child::each(items, usize::try_from(self.jobs).unwrap_or(1), |item| {

@@ -7,7 +7,7 @@ use std::fmt;
 use checkers::history::History;
 use checkers::wal::{self, Record, Tail};
 use tracing::field::{Field, Visit};
-use tracing::{Event, Level, Subscriber};
+use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer};
 use tracing_subscriber::registry::LookupSpan;
@@ -20,12 +20,10 @@ use crate::support::trace::{self, Origin};
 use crate::trade::Trade;
 use crate::trade::requests::Request;
 
-/// The modules that log a block's stages.
-const TARGETS: [&str; 3] = [
-    "gridseal_server::state_machine",
-    "gridseal_server::actors::balancing",
-    "gridseal_server::actors::signer",
-];
+// The modules that log a block's stages.
+const STATE_MACHINE: &str = "gridseal_server::state_machine";
+const BALANCING: &str = "gridseal_server::actors::balancing";
+const SIGNER: &str = "gridseal_server::actors::signer";
 
 thread_local! {
     /// `None` unless a seal is being followed.
@@ -42,7 +40,6 @@ struct Logged {
 
 #[derive(Default)]
 struct Fields {
-    stage: Option<Stage>,
     index: Option<u64>,
     by_entry: Option<u64>,
 }
@@ -56,19 +53,22 @@ impl Visit for Fields {
         }
     }
 
-    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        if field.name() != "message" {
-            return;
-        }
+    fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}
+}
 
-        // These events have no other name than their one word.
-        self.stage = match format!("{value:?}").as_str() {
-            "applied" => Some(Stage::Sealed),
-            "recomputed" => Some(Stage::Recomputed),
-            "signed" => Some(Stage::Signed),
-            "certified" => Some(Stage::Certified),
-            _ => None,
-        };
+/// The stage that a debug event reports, by its module and the names of its fields.
+fn stage_of(metadata: &Metadata<'_>) -> Option<Stage> {
+    if *metadata.level() != Level::DEBUG {
+        return None;
+    }
+
+    let has_field = |name: &str| metadata.fields().field(name).is_some();
+    match metadata.target() {
+        STATE_MACHINE if has_field("envelopes") => Some(Stage::Sealed),
+        STATE_MACHINE if has_field("by_entry") => Some(Stage::Certified),
+        BALANCING if has_field("results") => Some(Stage::Recomputed),
+        SIGNER => Some(Stage::Signed),
+        _ => None,
     }
 }
 
@@ -84,7 +84,7 @@ impl<S: Subscriber> Layer<S> for Recorder {
 
             let mut fields = Fields::default();
             event.record(&mut fields);
-            if let Some((stage, block)) = fields.stage.zip(fields.index) {
+            if let Some((stage, block)) = stage_of(event.metadata()).zip(fields.index) {
                 logged.push(Logged {
                     advance: Advance { at_ms, node, stage },
                     block,
@@ -96,7 +96,8 @@ impl<S: Subscriber> Layer<S> for Recorder {
 }
 
 pub(super) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
-    Recorder.with_filter(Targets::new().with_targets(TARGETS.map(|target| (target, Level::DEBUG))))
+    let targets = [STATE_MACHINE, BALANCING, SIGNER].map(|target| (target, Level::DEBUG));
+    Recorder.with_filter(Targets::new().with_targets(targets))
 }
 
 /// A log entry on a node's disk.
@@ -220,6 +221,11 @@ impl SealFollower {
         let mut certifying_entry = None;
         for event in logged.iter().filter(is_about_block) {
             let Advance { node, stage, .. } = event.advance;
+            // The signer skips a block that is certified already, and logs that with the same fields as a signature.
+            if stage == Stage::Signed && first.contains_key(&(node, Stage::Certified)) {
+                continue;
+            }
+
             first.entry((node, stage)).or_insert(event.advance);
             certifying_entry = certifying_entry.or(event.by_entry);
         }
@@ -243,5 +249,33 @@ impl SealFollower {
 impl Drop for SealFollower {
     fn drop(&mut self) {
         LOGGED.set(None);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_signer_that_comes_after_the_certificate_has_not_signed() {
+        let advances = [
+            (1, Stage::Signed),
+            (1, Stage::Certified),
+            (2, Stage::Certified),
+            (2, Stage::Signed),
+        ]
+        .map(|(node, stage)| Advance {
+            at_ms: 5,
+            node,
+            stage,
+        });
+        let logged = advances.map(|advance| Logged {
+            advance,
+            block: 7,
+            by_entry: None,
+        });
+
+        let follower = SealFollower::begin(SealChoice::FirstDelivery);
+        assert_eq!(follower.advances(7, &logged), advances[..3]);
     }
 }

@@ -76,9 +76,35 @@ impl Admin {
         let renewed = self.execute_orders().await;
 
         // If these followed the last order at once, a late order would change what happens before it.
-        let remaining_ms = self.load.until_ms.saturating_sub(self.time.now_ms());
+        self.submit_invalid(self.load.until_ms, &renewed).await;
+    }
+
+    /// Like [`Self::work`], but also submits invalid actions amid the faults, at a time that the orders don't affect. Trades and
+    /// communities do without that, because it would disturb the waits that they measure.
+    pub(super) async fn work_with_early_mistakes(&mut self) {
+        // A second client sends them, so that they delay no order.
+        let mut second = Admin {
+            rng: Rng::fork(self.load.seed, "invalid actions"),
+            http: self.http.twin(),
+            time: self.time.clone(),
+            key: self.key.clone(),
+            cosigner: self.cosigner.clone(),
+            orders: Vec::new(),
+            load: Arc::clone(&self.load),
+            history: Arc::clone(&self.history),
+        };
+        let at_ms = second.rng.below(self.load.busy_until_ms());
+        let none_renewed = BTreeMap::new();
+
+        futures::join!(self.work(), second.submit_invalid(at_ms, &none_renewed));
+    }
+
+    /// Waits until `at_ms`, and submits the [actions that must be refused](Self::invalid_actions).
+    async fn submit_invalid(&mut self, at_ms: u64, renewed: &BTreeMap<u64, u64>) {
+        let remaining_ms = at_ms.saturating_sub(self.time.now_ms());
         tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
-        for (action, what) in self.invalid_actions(&renewed) {
+
+        for (action, what) in self.invalid_actions(renewed) {
             if self.submit(action, "an order that had to be refused").await {
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }

@@ -140,6 +140,11 @@ impl Http {
         }
     }
 
+    /// Another client with the same name, which makes its own connections.
+    pub(super) fn twin(&self) -> Self {
+        Http::named(Arc::clone(&self.network), &self.client)
+    }
+
     /// A client that only watches the nodes, and stays out of the history file.
     pub(crate) fn unrecorded(network: Arc<dyn Network>) -> Self {
         Http {

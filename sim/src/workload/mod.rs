@@ -450,7 +450,12 @@ impl Workload {
             admin.execute_orders().await;
             return None;
         }
-        admin.work().await;
+
+        if self.settings.trade.is_some() {
+            admin.work().await;
+        } else {
+            Box::pin(admin.work_with_early_mistakes()).await;
+        }
         Some(admin)
     }
 

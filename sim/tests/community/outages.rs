@@ -143,3 +143,40 @@ fn a_fault_with_an_invalid_parameter_is_refused_before_any_run() {
         assert!(!folder.path("noon-sweep").exists());
     }
 }
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_too_few_sound_voters_leave_safety_checked_and_a_sweep_its_other_combinations() {
+    let (community, _) = SCENARIO.split_once("[[fault]]").unwrap();
+    let folder = hollow(&format!(
+        "{}fault = [{{ at = '12:20', do = 'wrong', nodes = [2, 3] }}]",
+        community.replace("nodes = 3\nparameters = { cut = 1, end = '12:33' }", "nodes = 5")
+    ));
+
+    let result: serde_json::Value =
+        serde_json::from_str(&folder.sim("scenario noon.toml --json", 1)).unwrap();
+    assert_eq!(result["report"]["violations"], json!([]));
+    let guarantees = result["guarantees"].as_array().unwrap();
+    for (name, status) in [
+        ("agreement", "met"),
+        ("durability", "met"),
+        ("liveness", "not checked"),
+    ] {
+        let guarantee = guarantees
+            .iter()
+            .find(|guarantee| guarantee["what"] == name)
+            .unwrap();
+        assert_eq!(guarantee["status"], status, "{guarantee}");
+    }
+
+    let output = folder.sim("sweep noon.toml --nodes 5,7 --out out", 0);
+    assert!(
+        output.contains("A combination is left out") && output.contains("--nodes=5"),
+        "{output}"
+    );
+    assert_eq!(numbers(&table(&folder, "out/sweep.csv"), &[], "nodes"), [7.0]);
+
+    let output = folder.sim("sweep noon.toml --out out", 1);
+    assert!(output.contains("no combination has bills"), "{output}");
+    assert!(!folder.path("out/sweep.csv").exists());
+}

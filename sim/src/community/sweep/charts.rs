@@ -143,11 +143,12 @@ impl Layout {
     }
 }
 
-/// Draws a community's means with their confidence intervals.
-pub(super) fn draw(samples: &[Sample]) -> String {
-    let layout = Layout::of(samples.iter().map(|sample| sample.point));
+/// Draws a community's means with their confidence intervals. A point without a sample stays empty.
+pub(super) fn draw(points: &[Point], samples: &[Sample]) -> String {
+    let layout = Layout::of(points.iter());
     let chart = |(title, column, unit): Figure| {
-        let values = samples.iter().map(|sample| {
+        let values = points.iter().map(|point| {
+            let sample = samples.iter().find(|sample| std::ptr::eq(sample.point, point))?;
             let estimate = sample.estimate(column)?;
             let mean = estimate.mean / unit;
             let margin = estimate.margin.unwrap_or(0.0) / unit;

@@ -115,7 +115,8 @@ async fn run(
         }
         Ok::<(), String>(())
     };
-    let (traded, (), auctioned) = futures::join!(trading, admin.work(), Box::pin(market));
+    let administration = Box::pin(admin.work_with_early_mistakes());
+    let (traded, (), auctioned) = futures::join!(trading, administration, Box::pin(market));
     traded.and(auctioned)?;
     client("judge").final_checks(&rest).await
 }
