@@ -239,7 +239,7 @@ fn a_cluster_without_a_log_gets_an_explanation() {
 fn requests_that_made_no_seal_are_shown_only_on_demand() {
     let cluster = start_keeping_log(Plan::nodes(1));
     trade(&cluster);
-    run(&cluster, "seal --from 2020-01-01 --to 2020-01-01T06:00");
+    run(&cluster, "call balancing.sealEpoch epoch=1753152");
 
     let shown = log(&cluster, &[]);
     assert!(

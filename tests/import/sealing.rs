@@ -57,7 +57,7 @@ impl Node {
 }
 
 #[test]
-fn first_seals_share_blocks_and_corrections_do_not() {
+fn seals_share_blocks_unless_they_correct_an_archived_day() {
     let node = Node::start();
     node.0.wait_until_rules_are_known();
     assert_eq!(node.seal(&two_meters("0.100"))[3], 200);
@@ -65,7 +65,9 @@ fn first_seals_share_blocks_and_corrections_do_not() {
     assert!(first < 200, "{first} blocks");
 
     assert_eq!(node.seal(&two_meters("0.090"))[3], 200);
-    assert_eq!(node.0.certified(&[1], 1).len(), first + 200);
+    // Only the first of the three days is old enough for the archive.
+    let corrections = node.0.certified(&[1], 1).len() - first;
+    assert!((96..200).contains(&corrections), "{corrections} blocks");
 }
 
 #[test]

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::clock::Clock;
 use super::duration::duration;
-use super::timeline::{Event, EventKind};
+use crate::support::availability::MomentFormat;
+pub(crate) use crate::support::availability::seconds;
 
 /// Formats the moments of one run.
 #[doc(hidden)]
@@ -15,14 +16,6 @@ pub struct Moments(Option<Arc<Clock>>);
 impl Moments {
     pub(crate) fn on(clock: Clock) -> Self {
         Moments(Some(Arc::new(clock)))
-    }
-
-    /// The moments of the run with these events.
-    pub(crate) fn of(events: &[Event]) -> Self {
-        match events.first().map(|event| &event.what) {
-            Some(EventKind::Day(moments)) => moments.clone(),
-            _ => Moments::default(),
-        }
     }
 
     pub(crate) fn has_day(&self) -> bool {
@@ -73,9 +66,10 @@ impl Moments {
     }
 }
 
-/// Formats a time as seconds with three decimals.
-pub(crate) fn seconds(ms: u64) -> String {
-    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
+impl MomentFormat for Moments {
+    fn moment(&self, at_ms: u64) -> String {
+        self.at(at_ms)
+    }
 }
 
 #[cfg(test)]

@@ -486,6 +486,16 @@ pub fn sync(ms: u64, failed: bool) {
     }
 }
 
+impl Moments {
+    /// The moments of the run with these events.
+    pub(crate) fn of(events: &[Event]) -> Self {
+        match events.first().map(|event| &event.what) {
+            Some(EventKind::Day(moments)) => moments.clone(),
+            _ => Moments::default(),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -6,12 +6,20 @@ use std::collections::BTreeSet;
 use checkers::wording::nodes;
 use serde::{Deserialize, Serialize};
 
-use crate::faults::moments::{Moments, seconds};
-
 /// The names of the kinds of [`Wait`].
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
 const CERTIFICATE: &str = "longest wait for a certificate after a seal";
+
+/// How a report gives a moment of a run.
+pub(crate) trait MomentFormat {
+    fn moment(&self, at_ms: u64) -> String;
+}
+
+/// Formats a time as seconds with three decimals.
+pub(crate) fn seconds(ms: u64) -> String {
+    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
+}
 
 const TEST_WRITES: &str =
     "test writes measured that to within 100 ms; they add load, so a run without them can differ";
@@ -39,13 +47,13 @@ impl Wait {
         Wait { ms, from_ms, ongoing }
     }
 
-    fn describe(self, moments: &Moments) -> String {
+    fn describe(self, moments: &impl MomentFormat) -> String {
         format!("{}, {}", seconds(self.ms), self.period(moments))
     }
 
-    fn period(self, moments: &Moments) -> String {
+    fn period(self, moments: &impl MomentFormat) -> String {
         let until = if self.ongoing { " to the end" } else { "" };
-        format!("from {}{until}", moments.at(self.from_ms))
+        format!("from {}{until}", moments.moment(self.from_ms))
     }
 }
 
@@ -95,7 +103,7 @@ pub(crate) struct Availability {
 
 impl Availability {
     /// One line for each figure that was measured.
-    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &impl MomentFormat) -> Vec<String> {
         let mut lines = Vec::new();
         let outage = outage_name(self.test_writes);
         match self.longest_outage.map(|wait| wait.describe(moments)) {
@@ -181,7 +189,7 @@ impl Worst {
     }
 
     /// One line for each kind of wait that some run had.
-    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &impl MomentFormat) -> Vec<String> {
         let mut lines = Vec::new();
         if self.is_of_trade && !self.test_writes {
             lines.push(NOT_MEASURED.to_owned());
@@ -228,7 +236,7 @@ mod tests {
                 );
             }
             assert_eq!(
-                worst.lines(&Moments::default()),
+                worst.lines(&crate::faults::moments::Moments::default()),
                 [format!("{OWN_CLIENTS}: 0.009 s, from 1.000 s to the end, in b")]
             );
         }
