@@ -42,7 +42,7 @@ fn its_commands_reach_the_listening_address_and_a_customers_copy_does_not() {
     assert_eq!(shop.run(&["status"]).0, 3);
     shop.ok(&["status", "--cluster", "../coop/cluster.toml"]);
 
-    // Whoever answers there must show a trusted certificate for the card's name.
+    // The server at that address must show a trusted certificate for the card's name.
     copy(&coop.dir.join("data"), &shop.dir.join("data"));
     shop.ok(&["status"]);
     let text = fs::read_to_string(shop.dir.join("cluster.toml")).expect("the cluster file");

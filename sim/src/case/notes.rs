@@ -30,7 +30,7 @@ impl RunSpec {
         notes
     }
 
-    /// Whoever writes `for = "6s"` beside a time of day may well mean virtual seconds.
+    /// A user who writes `for = "6s"` with a time of day may well mean virtual seconds.
     fn brief_fault_warnings(&self) -> Vec<String> {
         let heartbeat_ms = self.heartbeat_ms();
         let faults = self.trade.iter().flat_map(|trade| &trade.sources.faults_on_clock);

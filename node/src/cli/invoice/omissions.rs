@@ -14,7 +14,7 @@ use server::bill::{Period, Proof};
 const DRAFT_ADVICE: &str = "Unless you sent an invoice for it, delete that draft, make the later bills again with --force, \
                             and replace this invoice with --force before you send it";
 
-/// An invoice that has just been made, and what lies beside it.
+/// An invoice that has just been made, and the other pages in its folders.
 pub(super) struct Desk<'a> {
     pub(super) proof: &'a Proof,
     pub(super) proof_file: &'a Path,

@@ -1,4 +1,4 @@
-//! Says why an invoice can't stand beside a page, and what to do if that page was sent, and if it wasn't.
+//! Says why an invoice conflicts with a page, and what to do if that page was sent, and if it wasn't.
 
 use std::path::Path;
 
