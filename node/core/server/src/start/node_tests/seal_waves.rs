@@ -2,7 +2,7 @@
 
 use ledger::{Epoch, Outcome};
 
-use super::three_nodes::{Three, act, epoch, on_local_set, reached, settle, stop, within};
+use super::three_nodes::{Three, act, epoch, has_begun, on_local_set, reached, settle, stop, within};
 use crate::gateway::{Backend as _, RequestError};
 use crate::start::Node;
 
@@ -18,8 +18,19 @@ fn unsealed(node: &Node) -> Vec<Epoch> {
 /// Two nodes with unsealed values in the epochs 0 to 3. The leader is first.
 async fn leader_and_follower(three: &Three) -> [Node; 2] {
     let mut nodes = [three.start(1, None).await, three.start(2, None).await];
+    for node in &nodes {
+        has_begun(node).await;
+    }
+
+    // A stall can outlast a short `request_ms`. A value that is booked twice gets no second seal.
     for at in 0..4 {
-        act(&nodes[0], settle("pv", at, -5)).await;
+        let gateway = nodes[0].gateway();
+        let booked = async {
+            while gateway.submit(settle("pv", at, -5), None).await.is_err() {
+                tokio::task::yield_now().await;
+            }
+        };
+        within("a value", booked).await;
     }
     reached("a leader", || nodes.iter().any(leads)).await;
     nodes.sort_by_key(|node| !leads(node));
