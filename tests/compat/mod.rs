@@ -1,6 +1,6 @@
 //! Backward compatibility: the data of earlier builds opens, and their clients get the same responses.
 //!
-//! Each directory beside this file is a fixture, named after a release, a build, or after the feature that its format added:
+//! Each directory in `recordings` is a fixture, named after a release, a build, or after the feature that its format added:
 //!
 //! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
 //!   every journal, seal and proof. Made by [`generate`].
@@ -70,6 +70,8 @@ use crate::common::{Cluster, Plan, eventually};
 use differences::Differences;
 use recording::Recording;
 
+const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/recordings");
+
 /// The file of this name in the newest release that has one, or with the gate's full numbers in each fixture.
 fn fixtures(file: &str) -> Vec<PathBuf> {
     let files = all_fixtures(file);
@@ -92,9 +94,8 @@ fn fixtures_since(first: [u32; 3], file: &str) -> Vec<PathBuf> {
 }
 
 fn all_fixtures(file: &str) -> Vec<PathBuf> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
-    let mut files: Vec<PathBuf> = std::fs::read_dir(here)
-        .expect("tests/compat")
+    let mut files: Vec<PathBuf> = std::fs::read_dir(RECORDINGS)
+        .expect(RECORDINGS)
         .map(|entry| entry.expect("an entry").path().join(file))
         .filter(|path| path.exists())
         .collect();
@@ -168,10 +169,8 @@ fn recorded_clients_get_the_answers_they_know() {
 
 /// Creates and returns the directory of the fixture that KEEP names.
 fn new_fixture() -> PathBuf {
-    let name = std::env::var("KEEP").expect("KEEP=NAME names the directory in tests/compat");
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/compat")
-        .join(name);
+    let name = std::env::var("KEEP").expect("KEEP=NAME names the directory in tests/compat/recordings");
+    let directory = Path::new(RECORDINGS).join(name);
     std::fs::create_dir_all(&directory).expect("the directory");
     directory
 }

@@ -3,7 +3,7 @@
 set -euo pipefail
 [ $# = 1 ] || { echo "usage: $0 NAME" >&2 && exit 2; }
 cd "$(dirname "$0")/../.."
-fixture=tests/compat/$1
+fixture=tests/compat/recordings/$1
 mkdir -p "$fixture"
 
 # Build scripts depend on RUSTC_BOOTSTRAP, so in the usual target directory it would invalidate parts of the test build.
