@@ -1,4 +1,5 @@
-//! The consent that an action needs besides its author's role: nobody changes a contract or the past alone.
+//! The consent that an action needs besides its author's role: nobody changes a contract or the past alone
+//! (docs/reference/rules.md, "Contracts between two parties", "The past" and "Versions and consent").
 
 use super::counterparties::Changed;
 use crate::base::units::Epoch;
@@ -40,22 +41,24 @@ impl Ledger {
             | Action::SetMeritOrderFrom { .. } => {
                 self.terms_consent(author, action, std::slice::from_ref(action))
             }
+            // One side signed the proposal, and the role check has shown that the author is the other.
             Action::ConfirmContract { contract, terms } => {
                 let (terms, valid_from) = self.check_confirmation(contract, terms)?;
                 Consent {
-                    counterparties: self.if_begun(terms, valid_from),
+                    counterparties: self.counterparties_if_begun(terms, valid_from),
                     ..Consent::default()
                 }
             }
             Action::ReplaceContract { replacement } => {
                 let (record, terms) = self.check_replacement(replacement)?;
+                let counterparties = if self.may_move_energy(record, &terms) {
+                    self.counterparties_if_begun(&terms, terms.valid_from.unwrap_or_default())
+                } else {
+                    BTreeSet::new()
+                };
                 Consent {
-                    counterparties: if self.may_move_energy(record, &terms) {
-                        self.if_begun(&terms, terms.valid_from.unwrap_or_default())
-                    } else {
-                        BTreeSet::new()
-                    },
                     sides: [terms.asset, terms.partner].into(),
+                    counterparties,
                     dated: None,
                 }
             }
@@ -65,6 +68,7 @@ impl Ledger {
                 change,
                 valid_from,
             } => self.change_consent(contract, *change, Some(*valid_from))?,
+            // The consent to these totals was given in advance, with the allowances.
             Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. }
                 if self.allowances_after(totals).is_some() =>
             {
@@ -88,6 +92,7 @@ impl Ledger {
                 self.values_consent(self.meters_of(batch).map(|meter| (meter, batch.epoch)))
             }
             Action::UpdateReading { meter, .. } => {
+                // A reading books energy back to the meter's last one.
                 let since = self
                     .last_reading(meter)
                     .map(|last| last.time.get() / self.epoch_ms().unwrap_or(1));
@@ -130,7 +135,7 @@ impl Ledger {
     fn terms_consent(&self, author: &PublicKey, action: &Action, items: &[Action]) -> Consent {
         let mut backdated = Vec::new();
         let mut undated = Vec::new();
-        for (assets, valid_from) in items.iter().filter_map(changed_terms) {
+        for TermsChange { assets, valid_from } in items.iter().filter_map(changed_terms) {
             match valid_from {
                 None => undated.extend(assets),
                 Some(epoch) if epoch <= self.epoch_now() => {
@@ -139,44 +144,54 @@ impl Ledger {
                 Some(_) => {}
             }
         }
-        let foreign = |party: &AssetId| !self.access.holds(author, Role::Operator, party);
-        let bound = self.counterparties(undated, Epoch::default()).iter().any(foreign);
+
+        // The usual default of `valid_from` can be as early as epoch 0. If that could affect another party,
+        // the undated items start with the next epoch instead, and so leave the past alone.
+        let is_foreign = |party: &AssetId| !self.access.holds(author, Role::Operator, party);
+        let affects_others = self
+            .counterparties(undated, Epoch::default())
+            .iter()
+            .any(is_foreign);
         Consent {
             counterparties: self.counterparties_since_first(&backdated),
-            dated: bound.then(|| dated(action, self.epoch_after(0))),
+            dated: affects_others.then(|| with_valid_from(action, self.epoch_after(0))),
             ..Consent::default()
         }
     }
 
+    /// The consent needed to change a contract's status. One side alone may only end it, and with notice.
     fn change_consent(
         &self,
         id: &ContractId,
         change: Change,
-        given: Option<Epoch>,
+        requested_from: Option<Epoch>,
     ) -> Result<Consent, Refusal> {
         let record = self.contracts.get(self.contracts.known(id)?);
         let terms = &record.contract.terms;
-        let status = record.contract.status;
-        let ends = matches!(change, Change::Suspend | Change::Cancel);
-        let notice = self
-            .access
-            .agreement(&terms.id)
-            .filter(|_| ends)
-            .map_or(0, |agreement| agreement.notice);
-        // Either side may drop a proposal, which never bound anybody.
-        let drops =
-            change == Change::Cancel && status == Status::Proposed && !record.served_since(Epoch::default());
-        let earliest = if drops {
+        let is_ending = matches!(change, Change::Suspend | Change::Cancel);
+        let drops_proposal = change == Change::Cancel
+            && record.contract.status == Status::Proposed
+            && !record.served_since(Epoch::default());
+
+        let default_from = if drops_proposal {
             Epoch::default()
+        } else if is_ending {
+            let agreement = self.access.agreement(&terms.id);
+            self.epoch_after(agreement.map_or(0, |agreement| agreement.notice))
         } else {
-            self.epoch_after(notice)
+            self.epoch_after(0)
         };
-        let valid_from = given.unwrap_or(earliest);
-        let then = record.status_in(valid_from);
-        change.from(then).ok_or_else(|| Refusal::ContractStatus {
-            contract: id.clone(),
-            status: then,
-        })?;
+        let valid_from = requested_from.unwrap_or(default_from);
+
+        // An impossible change is refused at once, and doesn't wait for signatures first.
+        let old_status = record.status_in(valid_from);
+        if change.from(old_status).is_none() {
+            return Err(Refusal::ContractStatus {
+                contract: id.clone(),
+                status: old_status,
+            });
+        }
+
         let mut consent = Consent {
             dated: Some(Action::ChangeContractFrom {
                 contract: id.clone(),
@@ -185,17 +200,27 @@ impl Ledger {
             }),
             ..Consent::default()
         };
-        if drops {
+
+        // Either side may drop a proposal, which never bound anybody.
+        if drops_proposal {
             return Ok(consent);
         }
-        let cuts_firm =
+
+        let shortens_notice = valid_from < default_from;
+        let cuts_firm_term =
             terms.delivery == Delivery::Firm && terms.valid_until.is_some_and(|last| valid_from <= last);
         // Cancelling from a later epoch than before moves the end, which revives the contract in between.
-        if !ends || valid_from < earliest || cuts_firm || then == Status::Cancelled {
+        let moves_end = old_status == Status::Cancelled;
+        if !is_ending || shortens_notice || cuts_firm_term || moves_end {
             consent.sides = [terms.asset.clone(), terms.partner.clone()].into();
         }
-        let revived = record.revived_from(valid_from).filter(|_| self.has_safeguards());
-        consent.counterparties = self.if_begun(terms, revived.unwrap_or(valid_from));
+
+        // From rules 3 on, a revival counts from the old end.
+        let first_changed = match record.revived_from(valid_from) {
+            Some(old_end) if self.has_safeguards() => old_end,
+            _ => valid_from,
+        };
+        consent.counterparties = self.counterparties_if_begun(terms, first_changed);
         Ok(consent)
     }
 
@@ -203,10 +228,10 @@ impl Ledger {
     fn values_consent<'a>(&self, values: impl IntoIterator<Item = (&'a AssetId, Epoch)>) -> Consent {
         let initial = || SealPolicy::initial(self.epoch_ms().unwrap_or(1));
         let policy = self.access.policy.unwrap_or_else(initial);
-        let now = self.epoch_now();
+        let current_epoch = self.epoch_now();
         let old = values
             .into_iter()
-            .filter(|(_, epoch)| !policy.is_correctable(*epoch, now))
+            .filter(|(_, epoch)| !policy.is_correctable(*epoch, current_epoch))
             .map(|(meter, epoch)| (Changed::only(meter), epoch));
         Consent {
             counterparties: self.counterparties_since_first(&old.collect::<Vec<_>>()),
@@ -214,69 +239,79 @@ impl Ledger {
         }
     }
 
-    fn if_begun(&self, terms: &Terms, epoch: Epoch) -> BTreeSet<AssetId> {
+    /// The counterparties of a contract's change from this epoch on. There are none unless it has begun.
+    fn counterparties_if_begun(&self, terms: &Terms, epoch: Epoch) -> BTreeSet<AssetId> {
         if epoch <= self.epoch_now() {
-            self.counterparties(sides(terms), epoch)
+            self.counterparties(changed_by_contract(terms), epoch)
         } else {
             BTreeSet::new()
         }
     }
 
+    /// The counterparties of all these changes, since the earliest of their epochs.
     fn counterparties_since_first(&self, changes: &[(Changed<'_>, Epoch)]) -> BTreeSet<AssetId> {
         let first = changes.iter().map(|(_, epoch)| *epoch).min().unwrap_or_default();
         self.counterparties(changes.iter().map(|(changed, _)| *changed), first)
     }
 }
 
-fn sides(terms: &Terms) -> Vec<Changed<'_>> {
+/// The assets whose terms a single action changes, and the first epoch that it names.
+struct TermsChange<'a> {
+    assets: Vec<Changed<'a>>,
+    valid_from: Option<Epoch>,
+}
+
+fn changed_terms(action: &Action) -> Option<TermsChange<'_>> {
+    let (assets, valid_from) = match action {
+        Action::UpsertAsset { asset, rule, .. } => (changed_by_rule(asset, rule.as_ref()?), None),
+        Action::UpsertAssetFrom {
+            asset,
+            rule,
+            valid_from,
+            ..
+        } => (changed_by_rule(asset, rule.as_ref()?), Some(*valid_from)),
+        Action::AddContract { terms, .. } => (changed_by_contract(terms), terms.valid_from),
+        Action::SetMeritOrder { asset, .. } => (vec![Changed::only(asset)], None),
+        Action::SetMeritOrderFrom {
+            asset, valid_from, ..
+        } => (vec![Changed::only(asset)], Some(*valid_from)),
+        _ => return None,
+    };
+    Some(TermsChange { assets, valid_from })
+}
+
+fn changed_by_rule<'a>(asset: &'a AssetId, rule: &'a Rule) -> Vec<Changed<'a>> {
+    let upstreams = rule.from.iter().chain(&rule.to).map(Changed::only);
+    upstreams.chain([Changed::and_below(asset)]).collect()
+}
+
+fn changed_by_contract(terms: &Terms) -> Vec<Changed<'_>> {
     vec![
         Changed::and_below(&terms.asset),
         Changed::and_below(&terms.partner),
     ]
 }
 
-/// The assets whose terms a single action changes, and its `valid_from`.
-fn changed_terms(action: &Action) -> Option<(Vec<Changed<'_>>, Option<Epoch>)> {
-    fn ruled<'a>(asset: &'a AssetId, rule: &'a Rule) -> Vec<Changed<'a>> {
-        let upstreams = rule.from.iter().chain(&rule.to).map(Changed::only);
-        upstreams.chain([Changed::and_below(asset)]).collect()
-    }
-    Some(match action {
-        Action::UpsertAsset { asset, rule, .. } => (ruled(asset, rule.as_ref()?), None),
-        Action::UpsertAssetFrom {
-            asset,
-            rule,
-            valid_from,
-            ..
-        } => (ruled(asset, rule.as_ref()?), Some(*valid_from)),
-        Action::AddContract { terms, .. } => (sides(terms), terms.valid_from),
-        Action::SetMeritOrder { asset, .. } => (vec![Changed::only(asset)], None),
-        Action::SetMeritOrderFrom {
-            asset, valid_from, ..
-        } => (vec![Changed::only(asset)], Some(*valid_from)),
-        _ => return None,
-    })
-}
-
 /// The same action with this `valid_from` wherever it has none.
-pub(super) fn dated(action: &Action, valid_from: Epoch) -> Action {
-    let asset = |item: AssetUpsert| AssetUpsert {
+pub(super) fn with_valid_from(action: &Action, valid_from: Epoch) -> Action {
+    let date_asset = |item: AssetUpsert| AssetUpsert {
         valid_from: item.valid_from.or(Some(valid_from)),
         ..item
     };
-    let contract = |item: NewContract| NewContract {
+    let date_contract = |item: NewContract| NewContract {
         terms: Terms {
             valid_from: item.terms.valid_from.or(Some(valid_from)),
             ..item.terms
         },
         ..item
     };
+
     match action.clone() {
         Action::UpsertAssets { assets } => Action::UpsertAssets {
-            assets: assets.into_iter().map(asset).collect(),
+            assets: assets.into_iter().map(date_asset).collect(),
         },
         Action::AddContracts { contracts } => Action::AddContracts {
-            contracts: contracts.into_iter().map(contract).collect(),
+            contracts: contracts.into_iter().map(date_contract).collect(),
         },
         Action::UpsertAsset {
             asset,
@@ -294,7 +329,7 @@ pub(super) fn dated(action: &Action, valid_from: Epoch) -> Action {
             terms,
             status,
             priority,
-        } => contract(NewContract {
+        } => date_contract(NewContract {
             terms,
             status,
             priority,

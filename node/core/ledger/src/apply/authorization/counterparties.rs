@@ -1,6 +1,7 @@
-//! Finds the parties whose deliveries a retroactive change can alter, from their contracts and without reallocating old epochs.
+//! Finds the parties whose deliveries a retroactive change can alter, from their contracts and without
+//! reallocating old epochs (docs/reference/rules.md, "The past").
 
-use crate::base::units::{EPOCHS, Epoch};
+use crate::base::units::Epoch;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
@@ -23,6 +24,14 @@ impl<'a> Changed<'a> {
     }
 }
 
+/// An asset that the search has reached.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Visit {
+    asset: Handle,
+    /// Whether the search continues to the downstream assets.
+    below: bool,
+}
+
 impl Ledger {
     /// The sides of the contracts that are served from an epoch on and that a change can reach.
     ///
@@ -35,58 +44,55 @@ impl Ledger {
         changes: impl IntoIterator<Item = Changed<'a>>,
         since: Epoch,
     ) -> BTreeSet<AssetId> {
-        let known = |changed: Changed<'_>| Some((self.assets.handle(changed.asset.as_str())?, changed.below));
-        let mut open: Vec<(Handle, bool)> = changes.into_iter().filter_map(known).collect();
-        open.retain(|(asset, _)| *asset != ROOT_HANDLE);
-        let trades = if open.is_empty() {
-            Vec::new()
-        } else {
-            self.trading_pairs(since)
+        let first_visit = |changed: Changed<'_>| {
+            Some(Visit {
+                asset: self.assets.handle(changed.asset.as_str())?,
+                below: changed.below,
+            })
         };
-        let mut parties = BTreeSet::new();
-        if trades.is_empty() && self.markets.all.is_empty() {
-            return parties;
+        let mut to_visit: Vec<Visit> = changes.into_iter().filter_map(first_visit).collect();
+        to_visit.retain(|visit| visit.asset != ROOT_HANDLE);
+        if to_visit.is_empty() {
+            return BTreeSet::new();
         }
-        let upstreams = |asset: Handle| {
-            let links = self.assets.links_within(asset, (since.get(), EPOCHS));
-            links.into_iter().flat_map(|(links, _)| links.upstreams())
-        };
+
+        let trades = self.trades_since(since);
+        if trades.is_empty() && self.markets.all.is_empty() {
+            return BTreeSet::new();
+        }
+
+        let mut parties = BTreeSet::new();
         let mut seen = BTreeSet::new();
-        while let Some((asset, below)) = open.pop() {
-            let own = &trades[trades.partition_point(|(side, _)| *side < asset)..];
-            let own = &own[..own.partition_point(|(side, _)| *side == asset)];
-            let below = below || !own.is_empty();
-            if asset == ROOT_HANDLE || !seen.insert((asset, below)) {
+        while let Some(Visit { asset, below }) = to_visit.pop() {
+            let mut partners = trades.partners_of(asset).peekable();
+            let has_contract = partners.peek().is_some();
+            let below = below || has_contract;
+            if asset == ROOT_HANDLE || !seen.insert(Visit { asset, below }) {
                 continue;
             }
-            if !own.is_empty() {
-                parties.insert(self.assets.id(asset).clone());
-            }
+
             let id = self.assets.id(asset);
-            for (market, state) in self.markets() {
-                if state.traded.get(id).is_some_and(|(_, last)| *last >= since) {
-                    parties.extend([id.clone(), market.clone()]);
+            if has_contract {
+                parties.insert(id.clone());
+            }
+            for (market_id, market) in self.markets() {
+                if market
+                    .traded
+                    .get(id)
+                    .is_some_and(|(_, last_fill)| *last_fill >= since)
+                {
+                    parties.extend([id.clone(), market_id.clone()]);
                 }
             }
-            open.extend(own.iter().map(|(_, other)| (*other, true)));
-            open.extend(upstreams(asset).map(|upstream| (upstream, false)));
+
+            let only = |asset| Visit { asset, below: false };
+            let and_below = |asset| Visit { asset, below: true };
+            to_visit.extend(partners.map(and_below));
+            to_visit.extend(self.upstreams_since(asset, since).map(only));
             if below {
-                let members = self.assets.get(asset).downstream.iter();
-                let members = members.filter(|member| upstreams(**member).any(|upstream| upstream == asset));
-                open.extend(members.map(|member| (*member, true)));
+                to_visit.extend(self.downstream_since(asset, since).map(and_below));
             }
         }
         parties
-    }
-
-    /// The sides of each contract that is served from an epoch on, in both orders, sorted.
-    pub(super) fn trading_pairs(&self, since: Epoch) -> Vec<(Handle, Handle)> {
-        let records = self.contracts.ppas();
-        let mut pairs: Vec<_> = records
-            .filter(|record| record.served_since(since))
-            .flat_map(|record| [(record.owner, record.partner), (record.partner, record.owner)])
-            .collect();
-        pairs.sort_unstable();
-        pairs
     }
 }

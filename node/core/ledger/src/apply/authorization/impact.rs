@@ -1,4 +1,5 @@
-//! The contracts that an action affects, the start of its change, and which changes are routine.
+//! The contracts that a change of future terms touches: those that it reaches, unless it is ordinary business
+//! for them (docs/reference/rules.md, "The future").
 
 use super::reach::{Way, around};
 use crate::base::units::{EPOCHS, Epoch};
@@ -8,9 +9,11 @@ use crate::model::asset::{AssetId, Handle};
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Delivery, Record, Status, WHOLE_SHARE};
 use crate::state::ledger::Ledger;
+use std::collections::BTreeSet;
 
 /// A change of terms, or the dated or the undated items of a batch together.
 pub(super) struct Impact<'a> {
+    /// The assets at which the change begins, each with the direction in which it spreads.
     start: Vec<(Handle, Way)>,
     /// The author; for a confirmation also the proposer, and for a replacement every side that has signed.
     pub(super) authors: Vec<PublicKey>,
@@ -23,6 +26,7 @@ pub(super) struct Impact<'a> {
     pub(super) kind: Kind<'a>,
 }
 
+/// The kinds of change that are ordinary business for some of the contracts that they reach.
 #[derive(Clone, Copy)]
 pub(super) enum Kind<'a> {
     /// A contract with another party begins or resumes.
@@ -38,6 +42,19 @@ impl Impact<'_> {
         self.from = from;
         self.is_dated = true;
     }
+
+    /// Adds another item of the same batch.
+    fn merge(&mut self, item: Impact<'_>) {
+        self.start.extend(item.start);
+        self.from = self.from.min(item.from);
+        self.until = self.until.zip(item.until).map(|(one, other)| one.max(other));
+
+        let joins_same_group =
+            matches!((self.kind, item.kind), (Kind::Joining(one), Kind::Joining(other)) if one == other);
+        if !joins_same_group {
+            self.kind = Kind::Other;
+        }
+    }
 }
 
 impl Ledger {
@@ -45,22 +62,15 @@ impl Ledger {
     pub(super) fn impacts(&self, author: &PublicKey, action: &Action) -> Vec<Impact<'_>> {
         let mut impacts = Vec::from_iter(self.impact(author, action));
         for item in action.items().filter_map(|item| self.impact(author, &item)) {
-            match impacts.iter_mut().find(|all| all.is_dated == item.is_dated) {
+            match impacts.iter_mut().find(|batch| batch.is_dated == item.is_dated) {
+                Some(batch) => batch.merge(item),
                 None => impacts.push(item),
-                Some(all) => {
-                    all.start.extend(item.start);
-                    all.from = all.from.min(item.from);
-                    all.until = all.until.zip(item.until).map(|(one, other)| one.max(other));
-                    if !matches!((all.kind, item.kind), (Kind::Joining(one), Kind::Joining(other)) if one == other)
-                    {
-                        all.kind = Kind::Other;
-                    }
-                }
             }
         }
         impacts
     }
 
+    /// The change of terms that a single action makes; `None` if it can't touch any contract.
     #[deny(clippy::wildcard_enum_match_arm)]
     fn impact(&self, author: &PublicKey, action: &Action) -> Option<Impact<'_>> {
         let mut impact = Impact {
@@ -71,6 +81,7 @@ impl Ledger {
             is_dated: false,
             kind: Kind::Other,
         };
+
         match action {
             Action::UpsertAsset { asset, rule, .. } => {
                 return self.rule_impact(impact, asset, rule.as_ref()?);
@@ -97,7 +108,8 @@ impl Ledger {
             }
             Action::ConfirmContract { contract, terms } => {
                 let agreement = self.access.agreement(contract);
-                (_, impact.from) = self.check_confirmation(contract, terms).ok()?;
+                let (_, valid_from) = self.check_confirmation(contract, terms).ok()?;
+                impact.from = valid_from;
                 impact.is_dated = agreement.is_none_or(|agreement| agreement.is_dated());
                 impact
                     .authors
@@ -110,7 +122,9 @@ impl Ledger {
                     return None;
                 }
                 impact.set_date(terms.valid_from?);
-                // Otherwise the order of the signatures would decide through whose assets the change reaches.
+
+                // Every side that has signed is an author. Otherwise the order of the signatures would decide
+                // through whose assets the change reaches.
                 if let Some(pending) = self.access.pending(&action.digest(), self.now) {
                     impact.authors.extend(
                         pending
@@ -197,19 +211,10 @@ impl Ledger {
 
     fn rule_impact<'a>(&self, mut impact: Impact<'a>, asset: &AssetId, rule: &Rule) -> Option<Impact<'a>> {
         let handle = self.assets.handle(asset.as_str());
-        let name = |upstream: Option<Handle>| upstream.map(|upstream| self.assets.id(upstream));
-        let is_repeated = |handle| {
-            let mut known = self
-                .assets
-                .links_within(handle, (impact.from.get(), EPOCHS))
-                .into_iter();
-            known.all(|(links, _)| {
-                (name(links.from()), name(links.to())) == (rule.from.as_ref(), rule.to.as_ref())
-            })
-        };
-        if handle.is_some_and(is_repeated) {
+        if handle.is_some_and(|handle| self.has_rule_since(handle, rule, impact.from)) {
             return None;
         }
+
         let mut upstreams: Vec<_> = rule
             .from
             .iter()
@@ -222,12 +227,22 @@ impl Ledger {
         {
             impact.kind = Kind::Joining(group);
         }
+
         let above = upstreams
             .into_iter()
             .flatten()
             .map(|upstream| (upstream, Way::Up));
         impact.start.extend(around(handle).chain(above));
         Some(impact)
+    }
+
+    /// Whether the asset already has this rule, in this epoch and all later ones.
+    fn has_rule_since(&self, asset: Handle, rule: &Rule, since: Epoch) -> bool {
+        let name = |upstream: Option<Handle>| upstream.map(|upstream| self.assets.id(upstream));
+        let rules = self.assets.links_within(asset, (since.get(), EPOCHS));
+        rules.into_iter().all(|(links, _)| {
+            name(links.from()) == rule.from.as_ref() && name(links.to()) == rule.to.as_ref()
+        })
     }
 
     fn status_impact<'a>(
@@ -238,20 +253,20 @@ impl Ledger {
     ) -> Option<Impact<'a>> {
         let record = self.contracts.named(id)?;
         let is_own = self.one_operates(&impact.authors, &record.sides());
+
         if matches!(change, Change::Suspend | Change::Cancel) {
             if !impact.is_dated {
                 impact.from = self.epoch_after(self.notice_of(id));
             }
             match record.revived_from(impact.from) {
-                Some(end) => {
-                    impact.from = end;
-                    impact.is_dated = true;
-                }
+                // A revival counts from the old end, and can't be deferred.
+                Some(old_end) => impact.set_date(old_end),
                 None if is_own && record.served_since(impact.from) => {}
                 // Ending a contract with another party is a right that the contract itself gives.
                 None => return None,
             }
         }
+
         if !is_own {
             impact.kind = Kind::Trade(record);
         }
@@ -271,38 +286,50 @@ impl Ledger {
         if touched.is_empty() {
             return touched;
         }
+
         let reach = self.reach(impact.start.clone(), since, |assets| {
             self.one_operates(&impact.authors, assets)
         });
-        // A joining asset's firm contracts could draw energy from the group without any metered value.
-        let is_brought = |record: &Record| {
-            let is_own = |side: &Handle| reach.contains(side) && self.one_operates(&impact.authors, &[*side]);
-            record.is_firm() && record.served_since(since) && record.sides().iter().any(is_own)
-        };
+
         match impact.kind {
-            Kind::Trade(new) if !new.is_firm() => {
-                let (best, _) = new.priorities_since(impact.from);
-                let joins = self.fits_its_pool(new, impact.from);
+            Kind::Trade(new) if !new.is_firm() => self.retain_rivals(&mut touched, new, impact.from),
+            // Joining a group leaves the group's shared contracts with other parties untouched.
+            Kind::Joining(group) if !self.brings_firm_contract(impact, &reach, since) => {
+                let is_authors = |side: &Handle| self.one_operates(&impact.authors, &[*side]);
                 touched.retain(|old| {
-                    // A pool's new customer only adds to what its suppliers sell, and the reverse.
-                    let is_opposite = old.owner == new.owner
-                        && old.is_shared()
-                        && old.contract.terms.direction != new.contract.terms.direction;
-                    let is_pooled = joins && (is_opposite || same_pool(old, new, impact.from));
-                    !std::ptr::eq(*old, new) && best <= old.priorities_since(impact.from).1 && !is_pooled
+                    old.sides().iter().any(is_authors) || old.owner != group || !old.is_shared()
                 });
             }
-            Kind::Joining(group) if !self.contracts.ppas().any(is_brought) => touched.retain(|old| {
-                let is_party = old
-                    .sides()
-                    .iter()
-                    .any(|side| self.one_operates(&impact.authors, &[*side]));
-                is_party || old.owner != group || !old.is_shared()
-            }),
             Kind::Trade(_) | Kind::Joining(_) | Kind::Other => {}
         }
+
         touched.retain(|old| old.sides().iter().any(|side| reach.contains(side)));
         touched
+    }
+
+    /// Keeps the contracts from which a new non-firm contract could take energy: those that have no better
+    /// priority, except for the pool that it joins.
+    fn retain_rivals(&self, contracts: &mut Vec<&Record>, new: &Record, from: Epoch) {
+        let (new_best, _) = new.priorities_since(from);
+        let joins_pool = self.fits_its_pool(new, from);
+        contracts.retain(|old| {
+            // A pool's new customer only adds to what its suppliers sell, and the reverse.
+            let is_opposite = old.owner == new.owner
+                && old.is_shared()
+                && old.contract.terms.direction != new.contract.terms.direction;
+            let is_pooled = joins_pool && (is_opposite || same_pool(old, new, from));
+            let (_, old_worst) = old.priorities_since(from);
+            !std::ptr::eq(*old, new) && new_best <= old_worst && !is_pooled
+        });
+    }
+
+    /// Whether a change reaches an asset of its authors that has a firm contract. Such a contract of a
+    /// joining asset could draw energy from the group without any metered value.
+    fn brings_firm_contract(&self, impact: &Impact<'_>, reach: &BTreeSet<Handle>, since: Epoch) -> bool {
+        let is_own = |side: &Handle| reach.contains(side) && self.one_operates(&impact.authors, &[*side]);
+        self.contracts
+            .ppas()
+            .any(|record| record.is_firm() && record.served_since(since) && record.sides().iter().any(is_own))
     }
 
     /// Whether a contract is shared, and the fixed shares of its pool add up to at most 1 with it.
@@ -326,15 +353,11 @@ fn fixed_share(record: &Record) -> Option<u32> {
     }
 }
 
+/// Whether two contracts agree in all that makes a pool (docs/reference/rules.md, "Pools").
 fn same_pool(one: &Record, other: &Record, from: Epoch) -> bool {
-    let pool = |record: &Record| {
-        let key = (record.is_shared(), fixed_share(record).is_some());
-        (
-            record.owner,
-            record.contract.terms.direction,
-            key,
-            record.priorities_since(from),
-        )
-    };
-    pool(one) == pool(other)
+    one.owner == other.owner
+        && one.contract.terms.direction == other.contract.terms.direction
+        && one.is_shared() == other.is_shared()
+        && fixed_share(one).is_some() == fixed_share(other).is_some()
+        && one.priorities_since(from) == other.priorities_since(from)
 }

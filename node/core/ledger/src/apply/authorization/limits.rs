@@ -1,4 +1,5 @@
-//! Keeps a party's contracts from blocking others: by figures too large to seal, or by taking their ids.
+//! Keeps a party's contracts from blocking others: by figures too large to seal, or by taking their ids
+//! (docs/reference/rules.md, "Bounds on contracts").
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
@@ -12,18 +13,52 @@ use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
 /// The maximum watt-hours per epoch in a party's firm contracts. It is per party, because a group's assets add up in its seal.
-const FIRM_ENERGY: i128 = 1 << 40;
+const MAX_FIRM_WH: i128 = 1 << 40;
 /// The same limit for as-available contracts among a party's own assets, which can pass one amount around many times.
-const CIRCULATING_ENERGY: i128 = 1 << 50;
+const MAX_CIRCULATING_WH: i128 = 1 << 50;
 /// The maximum value per epoch of one contract, or of all firm ones, in millionths of the currency.
-const VALUE: i128 = 1 << 52;
+const MAX_VALUE: i128 = 1 << 52;
 /// The watt-hours to which a contract's cap is clamped: more than a meter and firm contracts can supply together.
-const SUPPLY: i128 = 1 << 41;
+const MAX_SUPPLY_WH: i128 = 1 << 41;
 
-/// The maximum energy and value of a contract in one epoch.
-fn size(terms: &Terms) -> (i128, i128) {
-    let energy = cap(terms, 0, 0).min(SUPPLY);
-    (energy, value(terms, energy).abs())
+/// The maximum that a contract delivers in one epoch.
+struct Size {
+    energy_wh: i128,
+    /// The magnitude of that energy's value, in millionths of the currency.
+    value: i128,
+}
+
+impl Size {
+    fn of(terms: &Terms) -> Size {
+        let energy_wh = cap(terms, 0, 0).min(MAX_SUPPLY_WH);
+        Size {
+            energy_wh,
+            value: value(terms, energy_wh).abs(),
+        }
+    }
+}
+
+/// The sums over a party's contracts that are bounded.
+#[derive(Default)]
+struct Load {
+    firm_wh: i128,
+    firm_value: i128,
+    circulating_wh: i128,
+}
+
+impl Load {
+    fn add(&mut self, more: &Load) {
+        self.firm_wh += more.firm_wh;
+        self.firm_value += more.firm_value;
+        self.circulating_wh += more.circulating_wh;
+    }
+
+    /// Whether one of the sums to which `added` contributed is beyond its bound.
+    fn is_exceeded_by(&self, added: &Load) -> bool {
+        (added.firm_wh > 0 && self.firm_wh > MAX_FIRM_WH)
+            || (added.firm_value > 0 && self.firm_value > MAX_VALUE)
+            || (added.circulating_wh > 0 && self.circulating_wh > MAX_CIRCULATING_WH)
+    }
 }
 
 impl Ledger {
@@ -33,6 +68,7 @@ impl Ledger {
         if !self.has_safeguards() {
             return Ok(());
         }
+
         match action {
             Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
                 self.check_id(author, terms, &self.operated_prefixes())?;
@@ -66,6 +102,7 @@ impl Ledger {
                 if matches!(change, Change::Suspend | Change::Cancel) && revived.is_none() {
                     return Ok(());
                 }
+
                 let terms = self
                     .contracts
                     .view(record)
@@ -75,12 +112,15 @@ impl Ledger {
             Action::ReplaceContract { replacement } => {
                 let (record, version) = self.check_replacement(replacement)?;
                 let id = record.contract.terms.id.clone();
+
                 // Both sides sign, and either may be the author, so each may use the other's prefix.
                 let name = id.as_str().parse::<AssetId>().ok();
                 let own = || name.iter().chain([&version.asset, &version.partner]);
                 let mut prefixes = self.operated_prefixes();
                 prefixes.retain(|scope| !own().any(|name| scope.contains(name)));
                 self.check_id(author, &version, &prefixes)?;
+
+                // Under the PPA's id, the new version counts in place of the PPA.
                 self.check_size(author, &[&Terms { id, ..version }])
             }
             Action::Settle { .. }
@@ -128,6 +168,7 @@ impl Ledger {
         }
     }
 
+    /// The prefixes on which any key has the role `operator`.
     fn operated_prefixes(&self) -> BTreeSet<&Scope> {
         let operators = self
             .access
@@ -154,6 +195,7 @@ impl Ledger {
             let is_own = |id: &AssetId| scope.contains(id) && self.access.holds(author, Role::Operator, id);
             scope.contains(&name) && ![&name, &terms.asset, &terms.partner].into_iter().any(is_own)
         };
+
         match prefixes.iter().copied().find(|scope| is_foreign(scope)) {
             None => Ok(()),
             Some(scope) => Err(Refusal::ForeignId {
@@ -165,40 +207,50 @@ impl Ledger {
 
     /// Checks the new contracts together with the author's others that are served during any of their time.
     fn check_size(&self, author: &PublicKey, new: &[&Terms]) -> Result<(), Refusal> {
-        let operated = |terms: &Terms| {
-            [&terms.asset, &terms.partner].map(|side| self.access.holds(author, Role::Operator, side))
-        };
-        let load = |terms: &Terms| match (terms.delivery, size(terms)) {
-            (Delivery::Firm, (energy, value)) if operated(terms).contains(&true) => [energy, value, 0],
-            (Delivery::AsAvailable, (energy, _)) if operated(terms) == [true; 2] => [0, 0, energy],
-            _ => [0; 3],
-        };
-        let ids: BTreeSet<_> = new.iter().map(|terms| &terms.id).collect();
-        let first = new
-            .iter()
-            .map(|terms| terms.valid_from)
-            .min()
-            .flatten()
-            .unwrap_or_default();
+        // A contract without a start makes `first` epoch 0, and one without an end makes `last` `None`.
+        let starts = new.iter().map(|terms| terms.valid_from.unwrap_or_default());
+        let first = starts.min().unwrap_or_default();
         let last = new
             .iter()
             .try_fold(Epoch::default(), |last, terms| Some(last.max(terms.valid_until?)));
+
+        let new_ids: BTreeSet<_> = new.iter().map(|terms| &terms.id).collect();
         let served = self.contracts.ppas().filter(|record| record.served_since(first));
         let others = served
             .map(|record| self.contracts.view(record).largest_since(first))
-            .filter(|terms| !ids.contains(&terms.id) && (last.is_none() || terms.valid_from <= last));
-        let plus = |sums: [i128; 3], more: [i128; 3]| [0, 1, 2].map(|n| sums[n] + more[n]);
-        let mut sums = others.map(|terms| load(&terms)).fold([0; 3], plus);
+            .filter(|terms| !new_ids.contains(&terms.id) && (last.is_none() || terms.valid_from <= last));
+        let mut total = Load::default();
+        for terms in others {
+            total.add(&self.load_of(author, &terms));
+        }
+
         for terms in new {
-            let more = load(terms);
-            sums = plus(sums, more);
-            let exceeds = |n: usize| more[n] > 0 && sums[n] > [FIRM_ENERGY, VALUE, CIRCULATING_ENERGY][n];
-            if size(terms).1 > VALUE || (0..3).any(exceeds) {
+            let added = self.load_of(author, terms);
+            total.add(&added);
+            if Size::of(terms).value > MAX_VALUE || total.is_exceeded_by(&added) {
                 return Err(Refusal::ContractTooLarge {
                     contract: terms.id.clone(),
                 });
             }
         }
         Ok(())
+    }
+
+    /// What a contract adds to the author's sums.
+    fn load_of(&self, author: &PublicKey, terms: &Terms) -> Load {
+        let operates = |side| self.access.holds(author, Role::Operator, side);
+        let size = Size::of(terms);
+        match terms.delivery {
+            Delivery::Firm if operates(&terms.asset) || operates(&terms.partner) => Load {
+                firm_wh: size.energy_wh,
+                firm_value: size.value,
+                ..Load::default()
+            },
+            Delivery::AsAvailable if operates(&terms.asset) && operates(&terms.partner) => Load {
+                circulating_wh: size.energy_wh,
+                ..Load::default()
+            },
+            _ => Load::default(),
+        }
     }
 }

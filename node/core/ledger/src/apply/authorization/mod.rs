@@ -1,13 +1,47 @@
-//! Authorization: the only place that decides whether a signed action takes effect, waits for more signatures, or is refused.
+//! Authorization: the only place that decides whether a signed action takes effect, waits for more
+//! signatures, or is refused (docs/reference/rules.md, "Who may do what").
 //!
-//! In a cluster that one party founded, admins and gateways may do everything alone, except that a gateway may take admin actions
-//! only in a development cluster. Every other key needs a role (`roles`), and for some actions the consent of others (`consent`).
-//! Rules 3 add consent for the future (`notice`) and bounds on contracts (`limits`), and rules 5 the consent of a market's members (`orders`).
+//! In a cluster that one party founded, admins and gateways may do everything alone, except that a gateway
+//! may take admin actions only in a development cluster. Every other key needs a role for the action
+//! ([`roles`]), which makes it the action's *author*. From rules 3 on, its contracts must also stay within
+//! bounds ([`limits`]).
+//!
+//! # When a change needs another party's consent
+//!
+//! An author acts alone, unless the change could take away what another party relies on. That party consents
+//! by signing the same action with a key that operates its asset. So an author that operates all the assets
+//! named below needs no other party. There are four cases:
+//!
+//! 1. **The contract itself** ([`consent`]). One side proposes a contract, and the other confirms it. Either
+//!    side may cancel a proposal, and may suspend or cancel a contract with the agreed notice. Both sides
+//!    must sign to activate or replace it, to end it with less notice, to cut short a firm contract that has
+//!    a last epoch, or to postpone a cancellation.
+//! 2. **The past** ([`consent`]). Terms that apply from an epoch that has begun, and meter values older than
+//!    the correction window, can alter what was delivered. They need the [`counterparties`]: the sides of all
+//!    contracts that the change can reach. Terms that name no first epoch avoid this: if another party is a
+//!    counterparty, they apply from the next epoch.
+//! 3. **A contract's notice period** ([`notice`], from rules 3 on). Changing a rule, a merit order or another
+//!    contract could starve a non-firm contract sooner than a side could cancel it. A change that touches
+//!    such a contract ([`impact`]) within that period needs both its sides.
+//! 4. **A market member's orders** ([`orders`], from rules 5 on). A change that puts a member below a
+//!    non-firm contract, which would take its energy first, needs that member if it has orders or fills in
+//!    the affected epochs of the next two days.
+//!
+//! # While a signature is missing
+//!
+//! The action is *pending*: it changes nothing, and each further signature has it decided anew. In cases 3
+//! and 4, a change that names no first epoch is *deferred* instead: it is executed with effect from the end
+//! of the protection, and the missing signatures can still bring it forward.
+//!
+//! The admins can sign in place of the counterparties of case 2, but of nobody else. They are also needed
+//! for a document that applies to a billed period. In case 3, a new rule needs no consent once a metering
+//! party attests that the meter has moved. [`Ledger::decide`] puts all this together.
 
 mod consent;
 mod counterparties;
 mod impact;
 mod limits;
+mod links;
 mod notice;
 mod orders;
 mod ranking;
@@ -17,6 +51,7 @@ mod screening;
 
 pub use ranking::Disclosure;
 
+use self::consent::with_valid_from;
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
@@ -47,19 +82,30 @@ pub(crate) enum Decision {
     Wait(Missing),
 }
 
+impl Decision {
+    fn execute_as_signed(author: &PublicKey) -> Decision {
+        Decision::Execute {
+            author: *author,
+            dated: None,
+            deferral: None,
+        }
+    }
+}
+
 impl Ledger {
     /// Whether the signer is known for this action. Envelopes of unknown signers don't reach the log.
     pub(crate) fn knows(&self, signer: &PublicKey, action: &Action) -> bool {
         let access = &self.access;
-        let listed = || access.admins.contains(signer) || access.gateways.contains(signer);
-        let for_action = || match action {
+        let is_listed = || access.admins.contains(signer) || access.gateways.contains(signer);
+        let is_known_for_action = || match action {
             Action::KnowRules { node, .. } => self.membership.keys().get(node) == Some(signer),
             Action::SealEpoch { under: None, .. } => access.policy.is_some() && self.is_node(signer),
             Action::Endorse { .. } => self.is_node(signer),
             Action::Approve { asset, .. } => self.audits(signer, asset),
             _ => false,
         };
-        !access.revoked.contains(signer) && (listed() || access.has_grants(signer) || for_action())
+        !access.revoked.contains(signer)
+            && (is_listed() || access.has_grants(signer) || is_known_for_action())
     }
 
     /// The refusal of a signer that the cluster doesn't know.
@@ -86,60 +132,76 @@ impl Ledger {
         let Some(genesis) = &self.genesis else {
             return Err(Refusal::NoGenesis {});
         };
-        let alone = Decision::Execute {
-            author: *signer,
-            dated: None,
-            deferral: None,
-        };
         let is_admin = self.access.admins.contains(signer);
+
         if self.access.is_unrestricted(signer) {
             let needs_admin = is_admin_action(action) || self.changes_billed_terms(action);
-            return if needs_admin && !genesis.development && !is_admin {
-                Err(Refusal::NotAdmin {})
-            } else {
-                Ok(alone)
-            };
+            if needs_admin && !genesis.development && !is_admin {
+                return Err(Refusal::NotAdmin {});
+            }
+            return Ok(Decision::execute_as_signed(signer));
         }
-        let earlier = self
-            .access
-            .pending(digest, self.now)
-            .into_iter()
-            .flat_map(Pending::signers);
-        let signers: BTreeSet<PublicKey> = earlier.chain([signer]).copied().collect();
-        let refusal = match self.check_role(signer, action) {
-            Ok(()) => return self.decide(signer, action, digest, &signers),
-            Err(refusal) => refusal,
+
+        let pending = self.access.pending(digest, self.now);
+        let earlier_signers = pending.into_iter().flat_map(Pending::signers);
+        let signers: BTreeSet<PublicKey> = earlier_signers.chain([signer]).copied().collect();
+        let Err(missing_role) = self.check_role(signer, action) else {
+            return self.decide(signer, action, digest, &signers);
         };
-        let author = self.author(action, &signers);
-        if author.is_none() && is_admin_action(action) {
-            return match (is_admin, self.missing_admins(&signers)) {
-                (false, _) => Err(refusal),
-                (true, 0) => Ok(alone),
-                (true, _) if self.is_in_force(action) && self.deferred_until(digest).is_none() => Ok(alone),
-                (true, admins) => Ok(Decision::Wait(Missing {
-                    parties: Vec::new(),
-                    admins,
-                })),
-            };
+
+        // Without the role, a signer can only consent to somebody else's action, or act as an admin.
+        let Some(author) = self.author(action, &signers) else {
+            if is_admin && is_admin_action(action) {
+                return Ok(self.decide_admin_action(signer, action, digest, &signers));
+            }
+            return Err(missing_role);
+        };
+
+        let is_needed = self.operates_needed_party(signer, &author, action)?;
+        if is_admin || is_needed || self.can_attest_move(signer, action) {
+            self.decide(&author, action, digest, &signers)
+        } else {
+            Err(missing_role)
         }
-        // Without the role, a signer can only consent to somebody else's action.
-        let Some(author) = author else {
-            return Err(refusal);
-        };
-        let needs = self.consent(&author, action)?;
-        let concerned = |party: &AssetId| self.access.holds(signer, Role::Operator, party);
-        let protected = self.protected(&author, action, &BTreeSet::new());
+    }
+
+    /// Whether the key operates an asset whose consent the author's action needs.
+    fn operates_needed_party(
+        &self,
+        key: &PublicKey,
+        author: &PublicKey,
+        action: &Action,
+    ) -> Result<bool, Refusal> {
+        let consent = self.consent(author, action)?;
+        let protected = self.protected(author, action, &BTreeSet::new());
         let needed = [
-            needs.sides,
-            needs.counterparties,
+            consent.sides,
+            consent.counterparties,
             protected.required,
             protected.deferring,
         ];
-        if is_admin || needed.iter().flatten().any(concerned) || self.can_attest_move(signer, action) {
-            self.decide(&author, action, digest, &signers)
-        } else {
-            Err(refusal)
+        let is_operated = |party: &AssetId| self.access.holds(key, Role::Operator, party);
+        Ok(needed.iter().flatten().any(is_operated))
+    }
+
+    /// Decides on an admin's signature of an admin action that no signer's role allows.
+    fn decide_admin_action(
+        &self,
+        admin: &PublicKey,
+        action: &Action,
+        digest: &Digest,
+        signers: &BTreeSet<PublicKey>,
+    ) -> Decision {
+        let admins = self.missing_admins(signers);
+
+        // A deferred revocation only seems to be in force: the grant is gone, but its links haven't ended.
+        if admins == 0 || (self.is_in_force(action) && self.deferred_until(digest).is_none()) {
+            return Decision::execute_as_signed(admin);
         }
+        Decision::Wait(Missing {
+            parties: Vec::new(),
+            admins,
+        })
     }
 
     /// The pending actions that have not expired, each with its digest and the signatures that it lacks. If it lacks none, because
@@ -156,6 +218,7 @@ impl Ledger {
             let decision = self
                 .author(action, &signers)
                 .map(|author| self.decide(&author, action, digest, &signers));
+
             let missing = match decision {
                 Some(Ok(Decision::Wait(missing))) => missing,
                 None if is_admin_action(action) => Missing {
@@ -184,51 +247,59 @@ impl Ledger {
         digest: &Digest,
         signers: &BTreeSet<PublicKey>,
     ) -> Result<Decision, Refusal> {
-        let needs = self.consent(author, action)?;
-        self.check_limits(author, needs.dated.as_ref().unwrap_or(action))?;
+        let consent = self.consent(author, action)?;
+        self.check_limits(author, consent.dated.as_ref().unwrap_or(action))?;
         let protected = self.protected(author, action, signers);
-        let unsigned = |parties: BTreeSet<AssetId>| -> BTreeSet<AssetId> {
-            let signed = |party: &AssetId| {
-                signers
-                    .iter()
-                    .any(|key| self.access.holds(key, Role::Operator, party))
-            };
-            parties.into_iter().filter(|party| !signed(party)).collect()
+        let is_unsigned = |party: &AssetId| {
+            let operates = |key| self.access.holds(key, Role::Operator, party);
+            !signers.iter().any(operates)
         };
-        let mut parties = unsigned(needs.sides);
-        let admins = self.missing_admins(signers);
-        let is_deferred = self.deferred_until(digest).is_some();
+
+        // These parties must sign themselves. An action that was deferred has been executed already, so it
+        // now waits for those who can bring it forward.
+        let was_deferred = self.deferred_until(digest).is_some();
+        let mut parties: BTreeSet<AssetId> = consent.sides.into_iter().filter(is_unsigned).collect();
         parties.extend(protected.required);
-        if is_deferred {
+        if was_deferred {
             parties.extend(protected.deferring.iter().cloned());
         }
-        // The admins can stand in for counterparties, but never for a side of the contract itself.
+
+        // The admins can stand in for counterparties, but not for any of the parties above.
         let admins_suffice = parties.is_empty();
-        if admins > 0 {
-            parties.extend(unsigned(needs.counterparties));
+        let missing_admins = self.missing_admins(signers);
+        if missing_admins > 0 {
+            parties.extend(consent.counterparties.into_iter().filter(is_unsigned));
         }
-        let missing = |parties: BTreeSet<AssetId>, admins| Missing {
-            parties: parties.into_iter().collect(),
-            admins,
-        };
-        if !parties.is_empty() || (admins > 0 && self.changes_billed_terms(action)) {
-            return Ok(Decision::Wait(missing(
-                parties,
-                if admins_suffice { admins } else { 0 },
-            )));
+
+        if !parties.is_empty() || (missing_admins > 0 && self.changes_billed_terms(action)) {
+            return Ok(Decision::Wait(Missing {
+                parties: parties.into_iter().collect(),
+                admins: if admins_suffice { missing_admins } else { 0 },
+            }));
         }
-        let dated = match protected.until {
-            Some(epoch) => Some(consent::dated(action, epoch)),
-            None => needs
-                .dated
-                .or_else(|| is_deferred.then(|| consent::dated(action, self.epoch_after(0)))),
-        };
+
+        // Only protected parties are missing, so the change is deferred until their protection ends.
+        if let Some(first_epoch) = protected.until {
+            let missing = Missing {
+                parties: protected.deferring.into_iter().collect(),
+                admins: 0,
+            };
+            return Ok(Decision::Execute {
+                author: *author,
+                dated: Some(Box::new(with_valid_from(action, first_epoch))),
+                deferral: Some((first_epoch, missing)),
+            });
+        }
+
+        // Nobody is missing. That brings a deferred change forward to its usual date.
+        let mut dated = consent.dated;
+        if was_deferred && dated.is_none() {
+            dated = Some(with_valid_from(action, self.epoch_after(0)));
+        }
         Ok(Decision::Execute {
             author: *author,
             dated: dated.map(Box::new),
-            deferral: protected
-                .until
-                .map(|epoch| (epoch, missing(protected.deferring, 0))),
+            deferral: None,
         })
     }
 
@@ -256,6 +327,7 @@ impl Ledger {
         else {
             return false;
         };
+
         let billed = self.records(asset).and_then(|records| records.last_run());
         billed.is_some_and(|run| document.valid_from <= run.last)
     }

@@ -17,14 +17,21 @@ use std::ops::Range;
 const PROTECTED_MS: u64 = 2 * 24 * 60 * 60 * 1000;
 
 /// The epochs in which each asset is a side of a valid non-firm contract.
-type Sides = BTreeMap<AssetId, Vec<Range<u64>>>;
+type NonFirmSides = BTreeMap<AssetId, Vec<Range<u64>>>;
 
 /// The terms that an action would lay over the ledger's.
 #[derive(Default)]
 struct Overlay {
     /// Each asset's new rules with their first epochs, in the action's order.
     rules: BTreeMap<AssetId, Vec<(Epoch, Rule)>>,
-    sides: Sides,
+    sides: NonFirmSides,
+}
+
+/// A member whose orders or fills a change puts at risk.
+pub(super) struct Exposed {
+    pub(super) member: AssetId,
+    /// The epoch after the last one in which it is exposed.
+    pub(super) until: Epoch,
 }
 
 /// Which items of an action count.
@@ -35,7 +42,7 @@ pub(super) enum Items {
     All,
 }
 
-fn add_sides(sides: &mut Sides, assets: [&AssetId; 2], epochs: &Range<u64>) {
+fn add_sides(sides: &mut NonFirmSides, assets: [&AssetId; 2], epochs: &Range<u64>) {
     for asset in assets {
         let ranges = sides.entry(asset.clone()).or_default();
         // A pool has thousands of contracts with the same validity.
@@ -46,49 +53,57 @@ fn add_sides(sides: &mut Sides, assets: [&AssetId; 2], epochs: &Range<u64>) {
 }
 
 impl Ledger {
-    /// The members that these items expose and that none of the keys operates, each with the epoch after its last exposed one.
+    /// The members that these items expose and that none of the keys operates.
     pub(super) fn exposed_members<'a>(
         &self,
         action: &Action,
         items: Items,
         keys: impl Iterator<Item = &'a PublicKey>,
-    ) -> Vec<(AssetId, Epoch)> {
+    ) -> Vec<Exposed> {
         if self.in_force.rules < Rules::Five || self.markets.all.is_empty() {
             return Vec::new();
         }
+
         let mut overlay = Overlay::default();
         self.add_change(&mut overlay, action, items);
-        action
-            .items()
-            .for_each(|item| self.add_change(&mut overlay, &item, items));
-        let mut keys: Vec<PublicKey> = keys.copied().collect();
-        if let Action::ConfirmContract { contract, .. } = action {
-            keys.extend(
-                self.access
-                    .agreement(contract)
-                    .map(|agreement| agreement.proposal.signer),
-            );
+        for item in action.items() {
+            self.add_change(&mut overlay, &item, items);
         }
 
-        let existing = LazyCell::new(|| self.non_firm_sides());
+        // Whoever proposed a contract has consented to its confirmation.
+        let mut keys: Vec<PublicKey> = keys.copied().collect();
+        if let Action::ConfirmContract { contract, .. } = action
+            && let Some(agreement) = self.access.agreement(contract)
+        {
+            keys.push(agreement.proposal.signer);
+        }
+
+        // Only the changed assets and those below them can get a new contract above them.
         let changed = overlay.rules.keys().chain(overlay.sides.keys());
-        let mut open = Vec::from_iter(changed.filter_map(|id| self.assets.handle(id.as_str())));
+        let mut to_visit = Vec::from_iter(changed.filter_map(|id| self.assets.handle(id.as_str())));
+        let existing = LazyCell::new(|| self.non_firm_sides());
         let mut seen = BTreeSet::new();
         let mut exposed = Vec::new();
-        while let Some(asset) = open.pop() {
+        while let Some(asset) = to_visit.pop() {
             if !seen.insert(asset) {
                 continue;
             }
-            open.extend(&self.assets.get(asset).downstream);
+            to_visit.extend(&self.assets.get(asset).downstream);
             if self.one_operates(&keys, &[asset]) {
                 continue;
             }
+
             let member = self.assets.id(asset);
-            let last = self.committed_epochs(member).into_iter().rfind(|epoch| {
+            let last_exposed = self.committed_epochs(member).into_iter().rfind(|epoch| {
                 self.is_below_contract(member, *epoch, &existing, &overlay)
                     && !self.is_below_contract(member, *epoch, &existing, &Overlay::default())
             });
-            exposed.extend(last.map(|last| (member.clone(), Epoch::new(last.get() + 1).unwrap_or(last))));
+            if let Some(last) = last_exposed {
+                exposed.push(Exposed {
+                    member: member.clone(),
+                    until: Epoch::new(last.get() + 1).unwrap_or(last),
+                });
+            }
         }
         exposed
     }
@@ -96,7 +111,8 @@ impl Ledger {
     /// The epochs that haven't begun, and end within two days.
     fn protected_epochs(&self) -> Range<u64> {
         let next = self.epoch_after(0).get();
-        next..next.max(self.now.get().saturating_add(PROTECTED_MS) / self.epoch_ms().unwrap_or(1))
+        let end = self.now.get().saturating_add(PROTECTED_MS) / self.epoch_ms().unwrap_or(1);
+        next..next.max(end)
     }
 
     /// The protected epochs in which an asset has orders or may have a fill. A cleared book may be archived, so it isn't read.
@@ -104,6 +120,7 @@ impl Ledger {
         if !self.markets().any(|(_, market)| market.is_member(asset)) {
             return BTreeSet::new();
         }
+
         let protected = self.protected_epochs();
         let books = self
             .markets
@@ -117,8 +134,8 @@ impl Ledger {
             .collect()
     }
 
-    fn non_firm_sides(&self) -> Sides {
-        let mut sides = Sides::new();
+    fn non_firm_sides(&self) -> NonFirmSides {
+        let mut sides = NonFirmSides::new();
         for record in self.contracts.ppas().filter(|record| !record.is_firm()) {
             for epochs in record.served_within(self.protected_epochs()) {
                 add_sides(
@@ -132,31 +149,41 @@ impl Ledger {
     }
 
     /// Whether `contract_above` would refuse the member. The overlay may have a cycle, because it isn't validated yet.
-    fn is_below_contract(&self, member: &AssetId, epoch: Epoch, existing: &Sides, overlay: &Overlay) -> bool {
-        let mut open = vec![member.clone()];
+    fn is_below_contract(
+        &self,
+        member: &AssetId,
+        epoch: Epoch,
+        existing: &NonFirmSides,
+        overlay: &Overlay,
+    ) -> bool {
+        let mut to_visit = vec![member.clone()];
         let mut above = BTreeSet::new();
-        while let Some(asset) = open.pop() {
-            let mut new = overlay.rules.get(&asset).into_iter().flatten();
-            let rule = match new.rfind(|(first, _)| *first <= epoch) {
+        while let Some(asset) = to_visit.pop() {
+            let mut new_rules = overlay.rules.get(&asset).into_iter().flatten();
+            let rule = match new_rules.rfind(|(first, _)| *first <= epoch) {
                 Some((_, rule)) => rule.clone(),
                 None => self.rule_in(&asset, epoch),
             };
-            let upstreams = rule.from.into_iter().chain(rule.to);
-            open.extend(upstreams.filter(|upper| *upper != *ROOT && above.insert(upper.clone())));
+            for upstream in rule.from.into_iter().chain(rule.to) {
+                if upstream != *ROOT && above.insert(upstream.clone()) {
+                    to_visit.push(upstream);
+                }
+            }
         }
-        let ranges = above
+
+        let is_side = |sides: &NonFirmSides, asset: &AssetId| {
+            let mut ranges = sides.get(asset).into_iter().flatten();
+            ranges.any(|epochs| epochs.contains(&epoch.get()))
+        };
+        above
             .iter()
-            .flat_map(|upper| [existing.get(upper), overlay.sides.get(upper)]);
-        ranges
-            .flatten()
-            .flatten()
-            .any(|epochs| epochs.contains(&epoch.get()))
+            .any(|asset| is_side(existing, asset) || is_side(&overlay.sides, asset))
     }
 
     /// Adds a single action, if it can link assets or make a contract valid. Without a date, it applies from the next epoch.
     fn add_change(&self, overlay: &mut Overlay, action: &Action, items: Items) {
         let next = self.epoch_after(0);
-        let all = items == Items::All;
+        let counts_undated = items == Items::All;
         let mut add_rule = |asset: &AssetId, first: Epoch, rule: &Rule| {
             overlay
                 .rules
@@ -165,12 +192,13 @@ impl Ledger {
                 .push((first, rule.clone()));
         };
         let sides = &mut overlay.sides;
+
         match action {
             Action::UpsertAsset {
                 asset,
                 rule: Some(rule),
                 ..
-            } if all => add_rule(asset, next, rule),
+            } if counts_undated => add_rule(asset, next, rule),
             Action::UpsertAssetFrom {
                 asset,
                 rule: Some(rule),
@@ -181,7 +209,7 @@ impl Ledger {
                 terms,
                 status: Status::Active,
                 ..
-            } if terms.delivery != Delivery::Firm && (all || terms.valid_from.is_some()) => {
+            } if terms.delivery != Delivery::Firm && (counts_undated || terms.valid_from.is_some()) => {
                 add_sides(sides, [&terms.asset, &terms.partner], &terms.validity());
             }
             Action::ChangeContractFrom {
@@ -197,15 +225,13 @@ impl Ledger {
                 let notice = self.notice_of(contract);
                 self.add_status(sides, contract, Change::Cancel, self.epoch_after(notice));
             }
-            Action::ChangeContract { contract, change } if all => {
+            Action::ChangeContract { contract, change } if counts_undated => {
                 self.add_status(sides, contract, *change, next)
             }
             Action::ConfirmContract { contract, terms } => {
-                if (all
-                    || self
-                        .access
-                        .agreement(contract)
-                        .is_none_or(|agreement| agreement.is_dated()))
+                let agreement = self.access.agreement(contract);
+                let is_dated = agreement.is_none_or(|agreement| agreement.is_dated());
+                if (counts_undated || is_dated)
                     && let Ok((_, first)) = self.check_confirmation(contract, terms)
                 {
                     self.add_status(sides, contract, Change::Confirm, first);
@@ -216,7 +242,7 @@ impl Ledger {
     }
 
     /// Adds the epochs in which a contract would be valid after a change.
-    fn add_status(&self, sides: &mut Sides, id: &ContractId, change: Change, first: Epoch) {
+    fn add_status(&self, sides: &mut NonFirmSides, id: &ContractId, change: Change, first: Epoch) {
         if let Some(record) = self.contracts.named(id).filter(|record| !record.is_firm())
             && let Some(status) = change.from(record.status_in(first))
         {

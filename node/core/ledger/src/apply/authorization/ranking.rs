@@ -4,6 +4,7 @@ use super::reach::around;
 use crate::base::units::{EPOCHS, Epoch, MAX_FIGURE};
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
+use crate::model::asset::Handle;
 use crate::model::contract::{ContractId, LAST_PRIORITY, Record, Status, Terms};
 use crate::model::merit_order::cap;
 use crate::state::ledger::Ledger;
@@ -32,47 +33,60 @@ impl Ledger {
         {
             return None;
         }
+
         let side = self.proposing_side(record)?;
+        let proposer = &agreement.proposal.signer;
         let since = record.contract.terms.valid_from.unwrap_or_default();
         let reach = self.reach(around([side]).collect(), since, |assets| {
-            self.one_operates([&agreement.proposal.signer], assets)
+            self.one_operates([proposer], assets)
         });
-        let sells = record.roles()[0] == side;
-        let (_, priority) = record.priorities_since(since);
-        let rules = reach.iter().filter_map(|asset| {
-            self.assets
-                .links_within(*asset, (since.get(), EPOCHS))
-                .get(1)
-                .copied()
-        });
-        let mut disclosure = Disclosure {
-            rules_change: rules.filter_map(|(_, (from, _))| Epoch::new(from).ok()).min(),
-            ..Disclosure::default()
-        };
-        // The proposer needs to disclose only contracts of its own assets, not those of another party's upstream.
-        let is_proposers = |asset: u32| {
-            let proposer = &agreement.proposal.signer;
+        let above_or_below = self.reach(around([side]).collect(), since, |_| false);
+
+        // The proposer needs to disclose only contracts of its own assets, not those of another party's
+        // upstream.
+        let is_proposers = |asset: Handle| {
             reach.contains(&asset)
                 && (self.access.is_unrestricted(proposer) || self.one_operates([proposer], &[asset]))
         };
-        let family = self.reach(around([side]).collect(), since, |_| false);
+
+        let [proposed_seller, _] = record.roles();
+        let sells = proposed_seller == side;
+        let (_, worst_priority) = record.priorities_since(since);
+        let rule_changes = reach
+            .iter()
+            .filter_map(|asset| self.next_rule_change(*asset, since));
+        let mut disclosure = Disclosure {
+            rules_change: rule_changes.min(),
+            ..Disclosure::default()
+        };
+
         for other in self.contracts.ppas().filter(|other| other.served_since(since)) {
             let [seller, buyer] = other.roles();
-            let energy = cap(&self.contracts.view(other).largest_since(since), 0, 0);
-            let ranks_ahead = other.is_firm() || other.priorities_since(since).0 <= priority;
+            let energy_wh = cap(&self.contracts.view(other).largest_since(since), 0, 0);
+            let (best_priority, _) = other.priorities_since(since);
+            let ranks_ahead = other.is_firm() || best_priority <= worst_priority;
+
+            // The rival trades in the same direction as the proposer. It doesn't compete if it trades with
+            // the proposer's side, or from elsewhere with an asset above or below that side.
             let (rival, opposite) = if sells { (seller, buyer) } else { (buyer, seller) };
-            if ranks_ahead
-                && (family.contains(&rival) || !family.contains(&opposite))
-                && opposite != side
-                && is_proposers(rival)
-            {
-                disclosure.ahead += energy;
+            let competes =
+                opposite != side && (above_or_below.contains(&rival) || !above_or_below.contains(&opposite));
+            if ranks_ahead && competes && is_proposers(rival) {
+                disclosure.ahead += energy_wh;
             }
+
             if sells && other.is_firm() && seller != side && reach.contains(&buyer) {
-                disclosure.firm_supply += energy;
+                disclosure.firm_supply += energy_wh;
             }
         }
         Some(disclosure)
+    }
+
+    /// The first epoch after this one from which the asset has another rule.
+    fn next_rule_change(&self, asset: Handle, epoch: Epoch) -> Option<Epoch> {
+        let rules = self.assets.links_within(asset, (epoch.get(), EPOCHS));
+        let (_, (first_epoch, _)) = rules.get(1)?;
+        Epoch::new(*first_epoch).ok()
     }
 
     /// Whether the key operates only the seller of a contract that isn't firm, and supplies it through firm contracts with itself.
@@ -81,17 +95,18 @@ impl Ledger {
         if record.is_firm() || self.one_operates([key], &[buyer]) {
             return false;
         }
+
         let since = record.contract.terms.valid_from.unwrap_or_default();
         let reach = self.reach(around([seller]).collect(), since, |assets| {
             self.one_operates([key], assets)
         });
         self.contracts.ppas().any(|other| {
-            let [from, to] = other.roles();
+            let [other_seller, other_buyer] = other.roles();
             other.is_firm()
                 && other.served_since(since)
-                && from != seller
-                && reach.contains(&to)
-                && self.one_operates([key], &[from, to])
+                && other_seller != seller
+                && reach.contains(&other_buyer)
+                && self.one_operates([key], &[other_seller, other_buyer])
         })
     }
 
@@ -101,6 +116,7 @@ impl Ledger {
         if !self.has_safeguards() || !action.ranks_last() {
             return None;
         }
+
         let mut action = action.clone();
         let mut new: Vec<(&Terms, &mut i64)> = match &mut action {
             Action::AddContract { terms, priority, .. } | Action::ProposeContract { terms, priority, .. } => {
@@ -112,6 +128,7 @@ impl Ledger {
                 .collect(),
             _ => Vec::new(),
         };
+
         let sides = new.iter().flat_map(|(terms, _)| [&terms.asset, &terms.partner]);
         let start = around(sides.filter_map(|side| self.assets.handle(side.as_str())));
         let next = self.epoch_after(0);
@@ -120,9 +137,14 @@ impl Ledger {
             record.status_in(next) != Status::Cancelled
                 && record.sides().iter().any(|side| reach.contains(side))
         });
-        let mut worst = rivals
-            .map(|record| record.priorities_since(next).1)
-            .fold(0, i64::max);
+
+        let mut worst = 0;
+        for record in rivals {
+            let (_, priority) = record.priorities_since(next);
+            worst = worst.max(priority);
+        }
+
+        // Each item of a batch also ranks after the earlier ones.
         for (_, priority) in &mut new {
             if **priority == LAST_PRIORITY {
                 **priority = worst.saturating_add(1).min(MAX_FIGURE);

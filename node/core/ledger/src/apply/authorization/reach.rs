@@ -1,7 +1,7 @@
-//! How far a change of future terms reaches. Unlike a change of the past, it doesn't pass through contracts with other parties, or
-//! one contract would freeze a market.
+//! How far a change of future terms reaches (docs/reference/rules.md, "The future"). Unlike a change of the
+//! past, it doesn't pass through contracts with other parties, or one contract would freeze a market.
 
-use crate::base::units::{EPOCHS, Epoch};
+use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::role::Role;
@@ -40,38 +40,29 @@ impl Ledger {
     /// search continues in both directions, and through contracts whose two parties satisfy it.
     pub(super) fn reach(
         &self,
-        mut open: Vec<(Handle, Way)>,
+        mut to_visit: Vec<(Handle, Way)>,
         since: Epoch,
         is_own: impl Fn(&[Handle]) -> bool,
     ) -> BTreeSet<Handle> {
-        let trades = self.trading_pairs(since);
-        let upstreams = |asset: Handle| {
-            let links = self.assets.links_within(asset, (since.get(), EPOCHS));
-            links.into_iter().flat_map(|(links, _)| links.upstreams())
-        };
+        let trades = self.trades_since(since);
         let mut seen = BTreeSet::new();
         let mut reached = BTreeSet::new();
-        while let Some((asset, way)) = open.pop() {
+        while let Some((asset, way)) = to_visit.pop() {
             if asset == ROOT_HANDLE || !seen.insert((asset, way)) {
                 continue;
             }
+
             if reached.insert(asset) && is_own(&[asset]) {
-                let pairs = trades[trades.partition_point(|(side, _)| *side < asset)..].iter();
-                let partners = pairs
-                    .take_while(|(side, _)| *side == asset)
-                    .map(|(_, other)| *other);
-                open.extend(around(
-                    partners.filter(|other| is_own(&[asset, *other])).chain([asset]),
-                ));
+                let own_partners = trades
+                    .partners_of(asset)
+                    .filter(|partner| is_own(&[asset, *partner]));
+                to_visit.extend(around(own_partners.chain([asset])));
             }
+
+            let onward = |next| (next, way);
             match way {
-                Way::Up => open.extend(upstreams(asset).map(|upstream| (upstream, way))),
-                Way::Down => {
-                    let members = self.assets.get(asset).downstream.iter();
-                    let members =
-                        members.filter(|member| upstreams(**member).any(|upstream| upstream == asset));
-                    open.extend(members.map(|member| (*member, way)));
-                }
+                Way::Up => to_visit.extend(self.upstreams_since(asset, since).map(onward)),
+                Way::Down => to_visit.extend(self.downstream_since(asset, since).map(onward)),
             }
         }
         reached

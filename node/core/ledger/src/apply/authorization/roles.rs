@@ -1,4 +1,4 @@
-//! The role that each action needs.
+//! The role that each action needs (docs/reference/rules.md, "Roles").
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
@@ -14,9 +14,12 @@ impl Ledger {
     pub(crate) fn check_role(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
         let operates = |asset| self.require(key, Role::Operator, asset);
         let meters = |asset| self.require(key, Role::Metering, asset);
+
         match action {
             Action::UpsertAsset { asset, rule, .. } | Action::UpsertAssetFrom { asset, rule, .. } => {
                 operates(asset)?;
+
+                // Linking to another party's asset needs the role `member` on it.
                 let upstreams = rule.iter().flat_map(|rule| [&rule.from, &rule.to]).flatten();
                 let mut foreign =
                     upstreams.filter(|upstream| **upstream != *ROOT && operates(upstream).is_err());
@@ -26,12 +29,10 @@ impl Ledger {
                 .zip(action.items())
                 .try_for_each(|(place, item)| self.check_role(key, &item).map_err(|why| why.of_item(place))),
             Action::AddContract { terms, .. } => {
-                operates(&terms.asset).or_else(|why| operates(&terms.partner).map_err(|_| why))?;
+                self.require_either_side(key, terms)?;
                 self.require_both_sides(key, terms)
             }
-            Action::ProposeContract { terms, .. } => {
-                operates(&terms.asset).or_else(|why| operates(&terms.partner).map_err(|_| why))
-            }
+            Action::ProposeContract { terms, .. } => self.require_either_side(key, terms),
             Action::ConfirmContract { contract, .. } => {
                 let terms = self.contract_of_party(key, contract)?;
                 match self.access.agreement(&terms.id) {
@@ -70,13 +71,14 @@ impl Ledger {
                 totals: settlements, ..
             } => settlements.iter().try_for_each(|settlement| {
                 meters(&settlement.meter)?;
-                match settlement
+                if let Some(epoch) = settlement
                     .autoseal
                     .and_then(|back| settlement.epoch.earlier(back))
                 {
-                    Some(epoch) => operates(&settlement.meter).and_then(|()| self.require_ended(epoch)),
-                    None => Ok(()),
+                    operates(&settlement.meter)?;
+                    self.require_ended(epoch)?;
                 }
+                Ok(())
             }),
             Action::AddRoster { meters: listed } => listed.iter().try_for_each(meters),
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
@@ -88,17 +90,7 @@ impl Ledger {
             Action::AllowValues { allowances } => allowances
                 .iter()
                 .try_for_each(|allowance| meters(&allowance.meter)),
-            Action::SealEpoch { epoch, under: None } if self.is_node(key) => {
-                if self
-                    .access
-                    .policy
-                    .is_some_and(|policy| policy.is_due(*epoch, self.epoch_now()))
-                {
-                    Ok(())
-                } else {
-                    Err(Refusal::NotDue { epoch: *epoch })
-                }
-            }
+            Action::SealEpoch { epoch, under: None } if self.is_node(key) => self.require_due(*epoch),
             Action::SealEpoch { epoch, under } => {
                 match under.as_ref().filter(|asset| **asset != *ROOT) {
                     Some(asset) => operates(asset)?,
@@ -180,6 +172,12 @@ impl Ledger {
         }
     }
 
+    /// If the key operates neither side, the refusal names the owner.
+    fn require_either_side(&self, key: &PublicKey, terms: &Terms) -> Result<(), Refusal> {
+        let operates = |side| self.require(key, Role::Operator, side);
+        operates(&terms.asset).or_else(|refusal| operates(&terms.partner).map_err(|_| refusal))
+    }
+
     fn require_both_sides(&self, key: &PublicKey, terms: &Terms) -> Result<(), Refusal> {
         let foreign = |side: &&AssetId| !self.access.holds(key, Role::Operator, side);
         match [&terms.asset, &terms.partner].into_iter().find(foreign) {
@@ -197,6 +195,14 @@ impl Ledger {
             Ok(())
         } else {
             Err(Refusal::EpochNotEnded { epoch, now })
+        }
+    }
+
+    /// A node may seal only the epochs that are due under the sealing policy.
+    fn require_due(&self, epoch: Epoch) -> Result<(), Refusal> {
+        match self.access.policy {
+            Some(policy) if policy.is_due(epoch, self.epoch_now()) => Ok(()),
+            _ => Err(Refusal::NotDue { epoch }),
         }
     }
 

@@ -27,6 +27,7 @@ impl Ledger {
             Ok(()) => self.check_without_asset(key, action),
             // The entry's time decides, and an idle ledger's time lags.
             Err(Refusal::EpochNotEnded { .. } | Refusal::NotDue { .. }) => Ok(()),
+            // A key without the role may still consent. If it may not, `authorize` repeats the refusal.
             Err(missing) => match self.authorize(key, action, &action.digest()) {
                 Err(refusal) if refusal == missing => Err(refusal),
                 _ => Ok(()),
@@ -43,6 +44,7 @@ impl Ledger {
                 scope: Scope::All {},
             }),
         };
+
         match action {
             Action::UpsertAssets { .. } | Action::AddContracts { .. } | Action::SetOrders { .. } => {
                 holds_anywhere(Role::Operator)
