@@ -1,4 +1,5 @@
-//! What an action costs, in bytes. The weights approximate a node's memory, but they are part of the rules and don't follow its layout.
+//! What an action costs, in bytes (docs/reference/rules.md, "Limits" and "Markets and limits"). The weights
+//! approximate a node's memory, but they are part of the rules and don't follow its layout.
 
 use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::crypto::key::PublicKey;
@@ -18,6 +19,7 @@ use crate::model::settlement::Settlement;
 use crate::model::statement::Label;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An asset, a contract, a proposal, a roster, a record or an allowance.
@@ -30,6 +32,7 @@ const GRANT: u64 = 4096;
 /// Each of a market's auctions leaves a little in memory, so a key must not open many.
 const MARKET: u64 = 1 << 20;
 const ORDER_LIST: u64 = 512;
+/// A key's first share of an epoch.
 const OPEN_EPOCH: u64 = 2560;
 const STATEMENT: u64 = 128;
 const SEAL: u64 = 512;
@@ -39,15 +42,19 @@ pub(super) const APPROVAL: u64 = 1024;
 pub(super) const OLD_EPOCH: u64 = 512;
 /// The note that an epoch without statements was sealed.
 pub(super) const EMPTY_EPOCH: u64 = 32;
+/// A seal in an outcome's list.
 pub(super) const LISTED_SEAL: u64 = 32;
 
 /// The cost of an action, as far as it is known before the execution.
 #[derive(Debug, Default)]
 pub(in crate::apply) struct Cost {
+    /// What the action adds permanently.
     pub(super) stored: u64,
+    /// What it removes or replaces of that kind.
     pub(super) freed: u64,
     /// The estimate of what is charged only after the execution.
     pub(super) expected: u64,
+    /// The epochs that it names.
     pub(super) epochs: BTreeMap<Epoch, Before>,
     /// What orders add to the key's shares.
     pub(super) orders: BTreeMap<Epoch, u64>,
@@ -62,7 +69,8 @@ pub(super) struct Before {
     labels: usize,
 }
 
-fn text(weight: u64, text: &str) -> u64 {
+/// A weight plus the length of the text that is stored with it.
+fn with_text(weight: u64, text: &str) -> u64 {
     weight + text.len() as u64
 }
 
@@ -75,7 +83,7 @@ pub(super) fn is_closed(book: &Book) -> bool {
 pub(super) fn of_growth(book: &Book, before: Before) -> u64 {
     let labels = book.labels.all().iter().skip(before.labels);
     STATEMENT * (book.statements.len() - before.statements) as u64
-        + labels.map(|label| text(DETAIL, label.as_str())).sum::<u64>()
+        + labels.map(|label| with_text(DETAIL, label.as_str())).sum::<u64>()
 }
 
 pub(super) fn of_seal(seal: &Seal) -> u64 {
@@ -185,10 +193,10 @@ impl<'a> Tally<'a> {
             Action::ProposeContract { terms, .. } => self.contract(terms, 2 * OBJECT),
             Action::ReplaceContract { replacement } => {
                 if let Some(record) = ledger.contracts.named(&replacement.contract) {
-                    let sides = record
-                        .sides()
-                        .map(|side| text(0, ledger.assets.id(side).as_str()));
-                    self.cost.stored += text(2 * OBJECT, replacement.new_id.as_str()) + sides[0] + sides[1];
+                    self.cost.stored += with_text(2 * OBJECT, replacement.new_id.as_str());
+                    for side in record.sides() {
+                        self.cost.stored += ledger.assets.id(side).as_str().len() as u64;
+                    }
                 }
             }
             Action::ChangeContract { .. }
@@ -218,8 +226,11 @@ impl<'a> Tally<'a> {
             } => self.reading(meter, time.unwrap_or(ledger.now), *reading),
             Action::AddRoster { meters } => {
                 if ledger.roster(&roster_id(meters)).is_none() {
-                    self.cost.stored +=
-                        OBJECT + meters.iter().map(|id| text(LISTED, id.as_str())).sum::<u64>();
+                    self.cost.stored += OBJECT
+                        + meters
+                            .iter()
+                            .map(|id| with_text(LISTED, id.as_str()))
+                            .sum::<u64>();
                 }
             }
             Action::Seal { epoch, .. } | Action::Correct { epoch, .. } | Action::SealEpoch { epoch, .. } => {
@@ -228,10 +239,14 @@ impl<'a> Tally<'a> {
             Action::SealEpochs { range } => range.epochs().for_each(|epoch| self.epoch(epoch, 0)),
             Action::Approve { epoch, .. } => self.epoch(*epoch, APPROVAL),
             Action::Grant { grant } => {
-                self.cost.stored += GRANT * u64::from(!ledger.access.grants.contains(grant))
+                if !ledger.access.grants.contains(grant) {
+                    self.cost.stored += GRANT;
+                }
             }
             Action::Revoke { grant } => {
-                self.cost.freed += GRANT * u64::from(ledger.access.grants.contains(grant))
+                if ledger.access.grants.contains(grant) {
+                    self.cost.freed += GRANT;
+                }
             }
             Action::Record { record, .. } => {
                 let content = match record {
@@ -255,7 +270,10 @@ impl<'a> Tally<'a> {
             }
             Action::OpenMarket { market, .. } => {
                 self.asset(market);
-                self.cost.stored += DETAIL + MARKET * u64::from(ledger.market(market).is_none());
+                self.cost.stored += DETAIL;
+                if ledger.market(market).is_none() {
+                    self.cost.stored += MARKET;
+                }
             }
             Action::AdmitMembers { market, assets } => {
                 let market = ledger.market(market);
@@ -284,6 +302,7 @@ impl<'a> Tally<'a> {
         }
     }
 
+    /// A list costs only what it adds to its book.
     fn orders(&mut self, list: &OrderList) {
         let ledger = self.ledger;
         let epoch = list.epoch;
@@ -292,6 +311,7 @@ impl<'a> Tally<'a> {
             Some(old) => LISTED * (list.orders.len() - old.orders.len()) as u64,
             None => ORDER_LIST + LISTED * list.orders.len() as u64,
         };
+
         let share = self.cost.orders.entry(epoch).or_default();
         if *share == 0 && !ledger.budgets.shares.contains_key(&(epoch, *self.key)) {
             bytes += OPEN_EPOCH;
@@ -300,9 +320,10 @@ impl<'a> Tally<'a> {
         self.cost.expected += bytes;
     }
 
+    /// Naming an unknown asset creates it.
     fn asset(&mut self, id: &'a AssetId) {
         if self.ledger.assets.handle(id.as_str()).is_none() && self.assets.insert(id) {
-            self.cost.stored += text(OBJECT, id.as_str());
+            self.cost.stored += with_text(OBJECT, id.as_str());
         }
     }
 
@@ -322,46 +343,49 @@ impl<'a> Tally<'a> {
                 .chain(&rule.to)
                 .for_each(|upstream| self.asset(upstream));
         }
+
+        // A field is charged in full, and the value that it replaces is refunded.
         let named = metadata.iter().map(|(name, value)| (Some(name), value));
         for (name, value) in named.chain(kind.map(|kind| (None, kind))) {
             let stored =
                 known.and_then(|asset| name.map_or(asset.kind.as_ref(), |name| asset.metadata.get(name)));
             let weight = DETAIL + name.map_or(0, String::len) as u64;
             let old = self.fields.insert((id, name), value).or(stored);
-            self.cost.freed += old.map_or(0, |old| text(weight, old));
-            self.cost.stored += text(weight, value);
+            self.cost.freed += old.map_or(0, |old| with_text(weight, old));
+            self.cost.stored += with_text(weight, value);
         }
     }
 
     fn contract(&mut self, terms: &'a Terms, weight: u64) {
         if self.ledger.contracts.number(terms.id.as_str()).is_none() {
-            self.cost.stored += text(weight, terms.id.as_str());
+            self.cost.stored += with_text(weight, terms.id.as_str());
             for side in [&terms.asset, &terms.partner] {
-                self.cost.stored += text(0, side.as_str());
+                self.cost.stored += side.as_str().len() as u64;
                 self.asset(side);
             }
         }
     }
 
-    fn epoch(&mut self, epoch: Epoch, expected: u64) {
-        self.cost.expected += expected;
-        self.cost.epochs.entry(epoch).or_insert_with(|| {
-            let book = self.ledger.epochs.get(&epoch);
-            let opening = if self.ledger.budgets.shares.contains_key(&(epoch, *self.key)) {
-                0
-            } else {
-                // One late value keeps a whole epoch in memory.
-                OPEN_EPOCH
-                    + book
-                        .filter(|book| is_closed(book))
-                        .map_or(0, |book| of_book(book))
-            };
-            self.cost.expected += opening;
-            Before {
-                opening,
-                statements: book.map_or(0, |book| book.statements.len()),
-                labels: book.map_or(0, |book| book.labels.all().len()),
-            }
+    /// Names an epoch, and expects this many bytes to be added to it.
+    fn epoch(&mut self, epoch: Epoch, expected_bytes: u64) {
+        self.cost.expected += expected_bytes;
+        let Entry::Vacant(unnamed) = self.cost.epochs.entry(epoch) else {
+            return;
+        };
+
+        let book = self.ledger.epochs.get(&epoch);
+        let mut opening = 0;
+        if !self.ledger.budgets.shares.contains_key(&(epoch, *self.key)) {
+            // One late value keeps a whole epoch in memory.
+            let closed = book.filter(|book| is_closed(book));
+            opening = OPEN_EPOCH + closed.map_or(0, |book| of_book(book));
+        }
+
+        self.cost.expected += opening;
+        unnamed.insert(Before {
+            opening,
+            statements: book.map_or(0, |book| book.statements.len()),
+            labels: book.map_or(0, |book| book.labels.all().len()),
         });
     }
 
@@ -370,12 +394,17 @@ impl<'a> Tally<'a> {
         if self.labels.insert((epoch, label)) {
             let book = self.ledger.epochs.get(&epoch);
             let is_new = book.is_none_or(|book| book.labels.known(label).is_none());
-            self.epoch(epoch, u64::from(is_new) * text(DETAIL, label.as_str()));
+            let label_bytes = if is_new {
+                with_text(DETAIL, label.as_str())
+            } else {
+                0
+            };
+            self.epoch(epoch, label_bytes);
         }
     }
 
     fn settlements(&mut self, values: &'a [Settlement]) {
-        for run in values.chunk_by(|a, b| a.epoch == b.epoch && a.label == b.label) {
+        for run in values.chunk_by(|one, next| one.epoch == next.epoch && one.label == next.label) {
             self.values(run[0].epoch, &run[0].label, run.len());
         }
         values.iter().for_each(|value| self.asset(&value.meter));
@@ -425,6 +454,8 @@ impl<'a> Tally<'a> {
         else {
             return;
         };
+
+        // A reading that is too far ahead will be refused, so it names no epochs.
         let first = last.time.get() / epoch_ms;
         if time <= ledger.now.plus(AHEAD_MS) && time.get() / epoch_ms - first <= MOST_EPOCHS {
             for epoch in (first..time.get().div_ceil(epoch_ms)).flat_map(Epoch::new) {

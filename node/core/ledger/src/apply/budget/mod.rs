@@ -1,5 +1,5 @@
-//! The horizon and the budgets of rules 4. An action's [`cost`] is checked before its execution and charged after it, so the code that
-//! books and seals knows nothing of them.
+//! The horizon and the budgets of rules 4 (docs/reference/rules.md, "Limits"). An action's [`cost`] is
+//! checked before its execution and charged after it, so the code that books and seals knows nothing of them.
 
 pub(super) mod cost;
 
@@ -41,9 +41,9 @@ impl Ledger {
 
     /// A key's limit, or without a key the cluster's default.
     pub fn limit(&self, key: Option<&PublicKey>, limit: Limit) -> u64 {
-        let set = |key| self.budgets.limits.get(&key)?.get(&limit).copied();
-        set(key.copied())
-            .or_else(|| set(None))
+        let setting = |key| self.budgets.limits.get(&key)?.get(&limit).copied();
+        setting(key.copied())
+            .or_else(|| setting(None))
             .unwrap_or_else(|| limit.initial(self.epoch_ms().unwrap_or(1)))
     }
 
@@ -90,17 +90,21 @@ impl Ledger {
         }
     }
 
+    /// Refuses a key whose outcomes have reached their budget, and tells it when they will be below it.
     pub(super) fn check_outcomes(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
         if !self.has_budget(key, action) {
             return Ok(());
         }
+
         let budget = self.limit(Some(key), Limit::OutcomeBytes);
-        match self.usage(key).outcomes.checked_sub(budget) {
-            None => Ok(()),
-            Some(excess) => Err(Refusal::TooManyOutcomes {
-                seconds: excess.saturating_mul(LIFETIME_MS / 1000) / budget.max(1) + 1,
-            }),
-        }
+        let Some(excess) = self.usage(key).outcomes.checked_sub(budget) else {
+            return Ok(());
+        };
+
+        // The level falls by one budget in an envelope's lifetime.
+        Err(Refusal::TooManyOutcomes {
+            seconds: excess.saturating_mul(LIFETIME_MS / 1000) / budget.max(1) + 1,
+        })
     }
 
     /// The cost of an action that is within its author's limits; `None` if the author has none.
@@ -108,19 +112,50 @@ impl Ledger {
         if !self.has_budget(author, action) {
             return Ok(None);
         }
+
         let cost = self.cost(author, action);
-        let now = self.epoch_now();
-        let horizon = now
-            .get()
-            .saturating_add(self.limit(Some(author), Limit::HorizonEpochs));
-        if let (Some((&epoch, _)), Ok(last)) = (cost.epochs.last_key_value(), Epoch::new(horizon))
+        self.check_horizon(author, &cost)?;
+        self.check_memory(author, action, &cost)?;
+        Ok(Some(cost))
+    }
+
+    fn check_horizon(&self, author: &PublicKey, cost: &Cost) -> Result<(), Refusal> {
+        let horizon_epochs = self.limit(Some(author), Limit::HorizonEpochs);
+        if let Some((&epoch, _)) = cost.epochs.last_key_value()
+            && let Ok(last) = Epoch::new(self.epoch_now().get().saturating_add(horizon_epochs))
             && epoch > last
         {
             return Err(Refusal::BeyondHorizon { epoch, last });
         }
+        Ok(())
+    }
+
+    fn check_memory(&self, author: &PublicKey, action: &Action, cost: &Cost) -> Result<(), Refusal> {
         let budget = self.limit(Some(author), Limit::MemoryBytes);
-        // A key that has used up its budget must still be able to seal, and to leave a contract.
-        let most = match action {
+        let allowed = self.allowed_bytes(action, budget);
+        let usage = self.usage(author);
+        let used = usage.stored + usage.unsealed;
+        let needed = (cost.stored + cost.expected).saturating_sub(cost.freed);
+
+        // An action that takes no memory passes even if the key is already over its budget.
+        let takes_nothing = needed == 0 && cost.epochs.is_empty();
+        if used + needed <= allowed || takes_nothing {
+            return Ok(());
+        }
+
+        // If the seals that are due will free enough, the key only has to wait for them.
+        let excess = used + needed - allowed;
+        if excess <= self.bytes_in_due_epochs(author) {
+            Err(Refusal::AwaitingSeals { used, needed, budget })
+        } else {
+            Err(Refusal::OverBudget { used, needed, budget })
+        }
+    }
+
+    /// The bytes that a key may hold with this action. One that has used up its budget must still be able to
+    /// seal, and to leave a contract.
+    fn allowed_bytes(&self, action: &Action, budget: u64) -> u64 {
+        match action {
             Action::SealEpoch { epoch, under: None } if self.has_unsealed(*epoch) => u64::MAX,
             Action::Seal { .. }
             | Action::Correct { .. }
@@ -132,45 +167,52 @@ impl Ledger {
                 u64::MAX
             }
             _ => budget,
-        };
-        let usage = self.usage(author);
-        let used = usage.stored + usage.unsealed;
-        let needed = (cost.stored + cost.expected).saturating_sub(cost.freed);
-        if used + needed <= most || (needed == 0 && cost.epochs.is_empty()) {
-            return Ok(Some(cost));
         }
-        let is_due = |epoch| self.access.policy.is_some_and(|policy| policy.is_due(epoch, now));
-        let due = self
-            .unsealed_shares(author)
-            .take_while(|(epoch, _)| is_due(*epoch));
-        Err(if used + needed - most <= due.map(|(_, bytes)| bytes).sum() {
-            Refusal::AwaitingSeals { used, needed, budget }
-        } else {
-            Refusal::OverBudget { used, needed, budget }
-        })
+    }
+
+    /// The sum of a key's shares of the epochs that are due under the sealing policy.
+    fn bytes_in_due_epochs(&self, key: &PublicKey) -> u64 {
+        let Some(policy) = self.access.policy else {
+            return 0;
+        };
+
+        let current_epoch = self.epoch_now();
+        self.unsealed_shares(key)
+            .take_while(|(epoch, _)| policy.is_due(*epoch, current_epoch))
+            .map(|(_, bytes)| bytes)
+            .sum()
     }
 
     /// Charges the author of an action that was executed and emitted these events.
     pub(super) fn charge(&mut self, author: PublicKey, action: &Action, cost: Cost, events: &[Event]) {
-        let mut seals = BTreeMap::<Epoch, u64>::new();
+        let mut seal_bytes = BTreeMap::<Epoch, u64>::new();
         for event in events {
             if let Event::Sealed(sealed) = event {
-                *seals.entry(sealed.seal.epoch).or_default() += cost::of_seal(&sealed.seal);
+                *seal_bytes.entry(sealed.seal.epoch).or_default() += cost::of_seal(&sealed.seal);
             }
         }
-        let approval = cost::APPROVAL * u64::from(matches!(action, Action::Approve { .. }));
+        let approval_bytes = match action {
+            Action::Approve { .. } => cost::APPROVAL,
+            _ => 0,
+        };
+
         let first_young = self.now.get().saturating_sub(OLD_MS) / self.epoch_ms().unwrap_or(1).max(1);
         let mut stored = cost.stored;
         for (epoch, before) in cost.epochs {
             let book = self.epochs.get(&epoch);
             if before.statements == 0 && epoch.get() < first_young {
-                stored += match book.map_or(0, |book| book.statements.len()) {
-                    0 => cost::EMPTY_EPOCH,
-                    _ => cost::OLD_EPOCH,
+                let stays_empty = book.is_none_or(|book| book.statements.is_empty());
+                stored += if stays_empty {
+                    cost::EMPTY_EPOCH
+                } else {
+                    cost::OLD_EPOCH
                 };
             }
+
+            // A closed epoch can leave memory, so it has no shares.
             if let Some(book) = book.filter(|book| !cost::is_closed(book)) {
-                let added = cost::of_growth(book, before) + seals.get(&epoch).unwrap_or(&0) + approval;
+                let added =
+                    cost::of_growth(book, before) + seal_bytes.get(&epoch).unwrap_or(&0) + approval_bytes;
                 if added > 0 {
                     self.budgets.add_share(epoch, author, before.opening + added);
                 }
@@ -179,18 +221,20 @@ impl Ledger {
         for (epoch, bytes) in cost.orders {
             self.budgets.add_share(epoch, author, bytes);
         }
+
         let account = self.budgets.accounts.entry(author).or_default();
         account.stored = (account.stored + stored).saturating_sub(cost.freed);
     }
 
     /// Frees the keys' shares of an epoch, unless it has unsealed statements or uncleared orders.
     pub(super) fn release_shares(&mut self, epoch: Epoch) {
-        if !(self.budgets.shares.is_empty()
+        if self.budgets.shares.is_empty()
             || self.has_unsealed(epoch)
-            || self.markets.books.contains_key(&epoch))
+            || self.markets.books.contains_key(&epoch)
         {
-            self.budgets.release(epoch);
+            return;
         }
+        self.budgets.release(epoch);
     }
 
     /// Frees the shares of the epochs that the action with this outcome has closed, for any signer.
@@ -227,10 +271,13 @@ impl Ledger {
         if !self.has_budget(key, &envelope.action) {
             return;
         }
+
         let level = self.usage(key).outcomes + cost::of_outcome(outcome);
         let account = self.budgets.accounts.entry(*key).or_default();
         account.outcomes = level;
         account.charged = self.now;
+
+        // A list of seals is free if it is among the key's most recent distinct ones.
         if let Outcome::EpochSealed { seals, .. } = outcome {
             let mut out = Encoder::new();
             for seal in seals.iter() {
@@ -238,6 +285,7 @@ impl Ledger {
                 seal.version.encode(&mut out);
             }
             let list = digest("seal-list", out.as_bytes());
+
             let recent = &mut account.seal_lists;
             if !recent.contains(&list) {
                 account.outcomes += cost::LISTED_SEAL * seals.len() as u64;
@@ -248,6 +296,7 @@ impl Ledger {
         }
     }
 
+    /// Sets a key's limits, or without a key the defaults. `reset` first drops the earlier settings.
     pub(super) fn set_limits(
         &mut self,
         key: Option<PublicKey>,
@@ -262,6 +311,7 @@ impl Ledger {
                 figure: limit.to_string(),
             });
         }
+
         // Refuse a key that limits don't apply to, so that a typing error doesn't look like a success.
         let is_subject = |key| {
             (self.access.has_grants(&key) && !self.access.is_unrestricted(&key))
@@ -270,6 +320,7 @@ impl Ledger {
         if !key.is_none_or(is_subject) {
             return Err(Refusal::KeyWithoutLimits {});
         }
+
         match self.budgets.merged(key, reset, limits) {
             Some(merged) => self.budgets.limits.insert(key, merged),
             None => self.budgets.limits.remove(&key),

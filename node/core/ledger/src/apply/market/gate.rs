@@ -1,4 +1,5 @@
-//! Clears the books whose gate has come, however late. If late books were void, a leader could watch the delivery and then choose.
+//! Clears the books whose gate has come, however late (docs/reference/rules.md, "Clearing"). If late books
+//! were void, a leader could watch the delivery and then choose.
 
 use crate::base::epoch_set::only;
 use crate::base::units::Epoch;
@@ -26,9 +27,11 @@ impl Ledger {
         weight > 0
     }
 
-    /// Returns the book's weight.
+    /// Clears a book, and makes the clearing a leaf of the entry's block. Returns the book's weight.
     fn clear_book(&mut self, work: &mut ApplyContext, id: &AssetId, epoch: Epoch, book: OpenBook) -> usize {
         let market = self.markets.entry(id);
+
+        // Orders are numbered by their members' admission.
         let mut lists = Vec::from_iter(book.lists.into_values());
         lists.sort_by_cached_key(|placed| market.ranks.get(&placed.asset).copied());
         let closed = ClosedBook {
@@ -39,6 +42,7 @@ impl Ledger {
             gate_at: book.gate_at,
             lists,
         };
+
         let cleared = Arc::new(closed.clear(self.now));
         market.record(&cleared, work.index);
         self.book_mut(epoch).add_clearing(ClearingRecord {
@@ -46,9 +50,11 @@ impl Ledger {
             index: work.index,
             leaf: u32::try_from(work.seals.len()).unwrap_or(u32::MAX),
         });
+
         // The epoch may have been allocated, or even sealed, without these fills.
         self.allocations.cleared(epoch);
         self.seal_progress.invalidate(only(epoch));
+
         work.seals.push(cleared.clearing.digest());
         work.event(Event::Cleared(Arc::clone(&cleared)));
         cleared.weight()

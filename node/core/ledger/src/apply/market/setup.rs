@@ -1,4 +1,5 @@
-//! Opens and closes markets, admits and suspends members, and keeps a market's asset out of every other role.
+//! Opens and closes markets, admits and suspends members, and keeps a market's asset out of every other role
+//! (docs/reference/rules.md, "Market terms and members").
 
 use crate::apply::batch::accepted;
 use crate::base::units::Epoch;
@@ -21,6 +22,7 @@ impl Ledger {
         terms: Option<MarketTerms>,
     ) -> Result<Outcome, Refusal> {
         let last_open = match self.markets.known(id) {
+            // Without members there are no orders whose terms could change.
             Ok(market) if market.members.is_empty() && self.in_force.rules >= Rules::Five => None,
             Ok(market) => market.within_horizon(self.epoch_now().get()).last(),
             Err(unknown) if terms.is_none() => return Err(unknown.into()),
@@ -30,10 +32,12 @@ impl Ledger {
             Err(_) => None,
         };
         terms.iter().try_for_each(MarketTerms::check)?;
+
         let first = last_open.map_or(self.epoch_now().get() + 1, |epochs| epochs.end);
         let valid_from = Epoch::new(first).map_err(|_| Refusal::OutOfRange {
             figure: "valid_from".to_owned(),
         })?;
+
         self.named(work, id);
         self.markets.entry(id).terms.set(valid_from, terms);
         work.event(Event::MarketSet {
@@ -55,7 +59,7 @@ impl Ledger {
         listed: &[AssetId],
     ) -> Result<Outcome, Refusal> {
         let market = self.markets.known(id)?;
-        let mut assets = Vec::new();
+        let mut new_members = Vec::new();
         let mut seen = BTreeSet::new();
         for asset in listed {
             if *asset == *ROOT {
@@ -64,22 +68,25 @@ impl Ledger {
             self.assets.known(asset)?;
             self.refuse_markets([asset])?;
             if !market.is_member(asset) && seen.insert(asset) {
-                assets.push(asset.clone());
+                new_members.push(asset.clone());
             }
         }
-        if market.members.len() + assets.len() > MAX_MEMBERS {
+        if market.members.len() + new_members.len() > MAX_MEMBERS {
             return Err(MarketRefusal::TooManyMembers {}.into());
         }
+
+        // Admitting a suspended member ends its suspension.
         for asset in listed {
             self.markets.suspended.remove(&(id.clone(), asset.clone()));
         }
+
         let market = self.markets.entry(id);
         let ranks = market.members.len() as u64..;
-        market.ranks.extend(assets.iter().cloned().zip(ranks));
-        market.members.extend_from_slice(&assets);
+        market.ranks.extend(new_members.iter().cloned().zip(ranks));
+        market.members.extend_from_slice(&new_members);
         work.event(Event::Admitted {
             market: id.clone(),
-            assets,
+            assets: new_members,
         });
         Ok(accepted(work, listed.len()))
     }

@@ -1,4 +1,5 @@
-//! Keeps register readings and marked totals from booking the same energy.
+//! Keeps register readings and marked totals from booking the same energy (docs/reference/rules.md, "Marked
+//! totals").
 //!
 //! The marked epochs stay in memory. A reading can thus be checked as a whole before its first stage is booked, without loading the
 //! archived epochs that it spans.
@@ -30,6 +31,7 @@ impl Ledger {
                 figure: "flow".to_owned(),
             });
         }
+
         self.check_against_readings(totals, flows)?;
         let outcome = self.set_totals(work, totals)?;
         for (total, fed_in) in marked(totals, flows) {
@@ -54,29 +56,37 @@ impl Ledger {
         if self.readings.is_empty() {
             return Ok(());
         }
+
         let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
         let replaced: BTreeSet<_> = totals
             .iter()
             .filter(|total| LABELS_OF_READINGS.contains(&total.label))
             .map(|total| (&total.meter, total.epoch, &total.label))
             .collect();
+
         for (total, fed_in) in marked(totals, flows) {
             let meter = &total.meter;
             let epoch = total.epoch;
             let Some(last) = self.last_reading(meter) else {
                 continue;
             };
+
+            // A direction is open while readings may still book it in this epoch.
             let is_marked = self.is_marked(meter, fed_in, epoch);
             let is_open = !is_marked && self.meter_direction(meter, epoch).reads_feed_in() == fed_in;
+
+            // After a stage, the rest of its reading is still to be booked.
             if last.stage && is_open && epoch.get() >= last.time.get() / epoch_ms {
                 let meter = meter.clone();
                 return Err(Refusal::ReadingUnfinished { meter, epoch });
             }
+
             // A total under one of the readings' labels corrects them, and adds nothing beside them.
-            if epoch.get() >= last.time.get().div_ceil(epoch_ms) || LABELS_OF_READINGS.contains(&total.label)
-            {
+            let is_after_readings = epoch.get() >= last.time.get().div_ceil(epoch_ms);
+            if is_after_readings || LABELS_OF_READINGS.contains(&total.label) {
                 continue;
             }
+
             let conflicts = |label: &&Label| match self.drawn_under(meter, epoch, label) {
                 None => false,
                 Some(_) if replaced.contains(&(meter, epoch, *label)) => false,
@@ -99,28 +109,35 @@ impl Ledger {
     /// Refuses a reading that would book into an epoch with marked totals of its direction. It needs no archived epoch.
     #[doc(hidden)]
     pub fn check_against_totals(&self, meter: &AssetId, time: Timestamp, reading: Wh) -> Result<(), Refusal> {
-        let previous = self
+        let Some(previous) = self
             .last_reading(meter)
-            .filter(|last| last.precedes(time, reading));
-        let (Some(previous), Some(handle)) = (previous, self.assets.handle(meter.as_str())) else {
+            .filter(|last| last.precedes(time, reading))
+        else {
             return Ok(());
         };
+        let Some(handle) = self.assets.handle(meter.as_str()) else {
+            return Ok(());
+        };
+
         let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
         let span = previous.time.get() / epoch_ms..time.get().div_ceil(epoch_ms);
         let mut covered: Option<(Epoch, Epoch)> = None;
         for ((_, fed_in), epochs) in self.marked.range((handle, false)..=(handle, true)) {
-            let fixed_by = Epoch::new(span.start).ok().filter(|_| self.fixes_directions());
+            // Where directions are fixed, the rule of the reading's first epoch decides for all its epochs.
+            let fixed_by = if self.fixes_directions() {
+                Epoch::new(span.start).ok()
+            } else {
+                None
+            };
             for epoch in epochs.within(span.clone()) {
-                if self
-                    .meter_direction(meter, fixed_by.unwrap_or(epoch))
-                    .reads_feed_in()
-                    == *fed_in
-                {
+                let direction = self.meter_direction(meter, fixed_by.unwrap_or(epoch));
+                if direction.reads_feed_in() == *fed_in {
                     let (first, last) = covered.unwrap_or((epoch, epoch));
                     covered = Some((first.min(epoch), last.max(epoch)));
                 }
             }
         }
+
         let Some((first, last)) = covered else {
             return Ok(());
         };

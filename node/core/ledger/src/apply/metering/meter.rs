@@ -1,4 +1,5 @@
-//! The actions reserved for the metering party: setting a meter's direction and exchanging its device.
+//! The actions reserved for the metering party: setting a meter's direction and exchanging its device
+//! (docs/reference/rules.md, "Meter readings").
 
 use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::log::event::Event;
@@ -44,6 +45,7 @@ impl Ledger {
         if !self.fixes_directions() {
             return;
         }
+
         for (meter, epoch) in values {
             let handle = self.named(work, meter);
             if !self.safeguards.directions.contains_key(&handle) {
@@ -67,6 +69,7 @@ impl Ledger {
         if *meter == *ROOT {
             return Err(Refusal::RootIsNoMeter {});
         }
+
         let handle = self.assets.known(meter)?;
         let direction = MeterDirection::uniform(fed_in);
         self.safeguards.directions.insert(handle, direction);
@@ -92,6 +95,7 @@ impl Ledger {
         let Some(last) = self.last_reading(meter) else {
             return Err(Refusal::NoReading { meter: meter.clone() });
         };
+
         let time = time.unwrap_or(self.now);
         let earliest = last.time;
         if !(earliest..=self.now.plus(AHEAD_MS)).contains(&time) {
@@ -102,6 +106,7 @@ impl Ledger {
                 figure: "reading".to_owned(),
             });
         }
+
         let reading = Reading {
             by_day: last.by_day,
             by_night: last.by_night,
