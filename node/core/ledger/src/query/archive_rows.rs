@@ -24,17 +24,21 @@ impl Ledger {
     /// The index of the last entry that booked or sealed in an epoch, or 0. `None` if that requires reading the archive.
     pub fn last_change(&self, epoch: Epoch) -> Option<u64> {
         let Some(archived) = self.archive.epochs.get(&epoch) else {
-            return Some(self.epochs.get(&epoch).map_or(0, |book| {
-                book.newest_block
-                    .max(book.statements.last().map_or(0, |last| last.id.index))
-            }));
+            let Some(book) = self.epochs.get(&epoch) else {
+                return Some(0);
+            };
+            let last_booking = book.statements.last().map_or(0, |last| last.id.index);
+            return Some(book.newest_block.max(last_booking));
         };
+
+        // The group's part is up to date only if the epoch has no further files with corrections.
         let (files, part) = self.archive.groups.of(epoch)?;
         (*archived.files == *files).then_some(part.extent.block)
     }
 
     /// The statement of a row, with its label if it is metered; `None` if the row is invalid for this ledger.
     pub fn statement_of_row(&self, epoch: Epoch, mut row: Row, label: Option<Label>) -> Option<Statement> {
+        // A metered row's subject is the number of its label, and the table below has only that label.
         if row.is_metered() {
             row.subject = 0;
         }
@@ -70,6 +74,7 @@ pub fn clearings(rest: &[u8]) -> Option<Vec<ClearingRecord>> {
 }
 
 fn decode_leaves(from: &mut Decoder<'_>) -> Option<BTreeMap<u64, Vec<Digest>>> {
+    // Skip the approvals, which come first.
     BTreeMap::<Handle, BTreeSet<PublicKey>>::decode(from).ok()?;
     BTreeMap::decode(from).ok()
 }

@@ -94,6 +94,17 @@ struct Inclusion<'a> {
     voters: &'a Voters,
 }
 
+/// The place of a leaf in the chain.
+struct Location<'a> {
+    path: Path,
+    /// The block that contains the leaf.
+    block: &'a Block,
+    /// The block whose signatures cover it: the same or a later one.
+    signed: &'a Block,
+    /// The headers after `block`, up to that of `signed`.
+    chain: Vec<Header>,
+}
+
 /// The result of a successful verification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
@@ -232,65 +243,73 @@ fn verify_leaf(
             index: proof.header.index,
         });
     }
-    let mut signed = proof.header;
-    for next in proof.chain {
-        let index = next.index;
-        if next.cluster != signed.cluster {
-            return Err(VerifyError::Cluster { index });
-        }
-        if next.previous != signed.digest() || index <= signed.index {
-            return Err(VerifyError::Chain { index });
-        }
-        signed = next;
-    }
+
+    let signed = follow_chain(proof.header, proof.chain)?;
     let index = signed.index;
     let payload = signed.to_json();
     if jws::base64url_decode(&proof.certificate.payload).as_deref() != Some(payload.as_bytes()) {
         return Err(VerifyError::Payload { index });
     }
+
     if proof.voters.digest() != signed.voters {
         return Err(VerifyError::Voters { index });
     }
     check_list(index, proof.voters, trusted)?;
+
     let signers = signers(proof, &payload)?;
-    let count = |config: &Vec<Voter>| {
-        (
-            config
-                .iter()
-                .filter(|voter| voter.key.is_some() && signers.get(&voter.node) == voter.key.as_ref())
-                .count(),
-            config.len(),
-            quorum(config.len()),
-        )
-    };
-    if proof.voters.0.is_empty() {
+    check_quorums(proof.voters, &signers)?;
+
+    let configs = proof.voters.0.iter();
+    Ok(Verdict {
+        digest,
+        signers: signers.into_keys().collect(),
+        quorums: configs
+            .map(|config| (config.len(), quorum(config.len())))
+            .collect(),
+        distance: proof.chain.len(),
+    })
+}
+
+/// Checks that each header links to the one before it, and returns the last.
+fn follow_chain<'a>(first: &'a Header, chain: &'a [Header]) -> Result<&'a Header, VerifyError> {
+    let mut last = first;
+    for next in chain {
+        let index = next.index;
+        if next.cluster != last.cluster {
+            return Err(VerifyError::Cluster { index });
+        }
+        if next.previous != last.digest() || index <= last.index {
+            return Err(VerifyError::Chain { index });
+        }
+        last = next;
+    }
+    Ok(last)
+}
+
+/// Checks that a quorum of each configuration has signed.
+fn check_quorums(voters: &Voters, signers: &BTreeMap<NodeId, PublicKey>) -> Result<(), VerifyError> {
+    // Without any configuration, the loop below would accept a proof that nobody signed.
+    if voters.0.is_empty() {
         return Err(VerifyError::Quorum {
             signed: 0,
             voters: 0,
             needed: 1,
         });
     }
-    for (signed, voters, needed) in proof.voters.0.iter().map(count) {
+
+    let has_signed = |voter: &&Voter| voter.key.is_some() && signers.get(&voter.node) == voter.key.as_ref();
+    for config in &voters.0 {
+        let signed = config.iter().filter(has_signed).count();
+        let needed = quorum(config.len());
         if signed < needed {
             return Err(VerifyError::Quorum {
                 signed,
-                voters,
+                voters: config.len(),
                 needed,
             });
         }
     }
-    let quorums = proof
-        .voters
-        .0
-        .iter()
-        .map(|config| (config.len(), quorum(config.len())))
-        .collect();
-    Ok(Verdict {
-        digest,
-        signers: signers.into_keys().collect(),
-        quorums,
-        distance: proof.chain.len(),
-    })
+    Ok(())
 }
 
 /// Checks that the verifier's list matches the voters, or one of their two configurations.
@@ -307,6 +326,8 @@ fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> R
     if configs.any(|config| config.iter().eq(&trusted)) {
         return Ok(());
     }
+
+    // The list is wrong. The rest only finds out how, for the message.
     let all: Vec<(NodeId, PublicKey)> = voters.0.iter().flat_map(|config| keyed(config)).collect();
     if let Some((node, _)) = all.iter().find(|voter| !trusted.contains(voter)) {
         return Err(VerifyError::Untrusted { node: *node });
@@ -334,6 +355,7 @@ fn signers(proof: &Inclusion<'_>, payload: &str) -> Result<BTreeMap<NodeId, Publ
         });
         let (node, key) = voter
             .ok_or_else(|| broken("its protected header names no voter's key, or another alg or typ"))?;
+
         let bytes = jws::base64url_decode(&signature.signature).and_then(|bytes| bytes.try_into().ok());
         let bytes: [u8; 64] = bytes.ok_or_else(|| broken("it is not 64 bytes long"))?;
         let input = jws::signing_input(&key, payload.as_bytes());
@@ -352,7 +374,12 @@ impl Ledger {
     /// block is certified. `None` if there is no such seal.
     pub fn proof(&self, asset: &AssetId, epoch: Epoch, version: Option<u32>) -> Option<Proof> {
         let record = self.seal_record(asset, epoch, version)?;
-        let (path, [block, signed], chain) = self.locate(epoch, record.index, record.leaf)?;
+        let Location {
+            path,
+            block,
+            signed,
+            chain,
+        } = self.locate(epoch, record.index, record.leaf)?;
         Some(Proof {
             seal: Seal::clone(&record.seal),
             path,
@@ -371,7 +398,12 @@ impl Ledger {
         member: Option<&AssetId>,
     ) -> Option<ClearingProof> {
         let record = self.clearing(market, epoch)?;
-        let (path, [block, signed], chain) = self.locate(epoch, record.index, record.leaf)?;
+        let Location {
+            path,
+            block,
+            signed,
+            chain,
+        } = self.locate(epoch, record.index, record.leaf)?;
         Some(ClearingProof {
             clearing: record.cleared.clearing.clone(),
             member: member.and_then(|member| record.cleared.fill_proof(member)),
@@ -383,37 +415,34 @@ impl Ledger {
         })
     }
 
-    /// A leaf's path, its block and the one whose signatures cover it, and the headers that lead there.
-    fn locate(&self, epoch: Epoch, index: u64, leaf: u32) -> Option<(Path, [&Block; 2], Vec<Header>)> {
-        let block = self.chain.blocks.get(&index)?;
+    /// Locates a leaf of the block at `index`.
+    fn locate(&self, epoch: Epoch, index: u64, leaf: u32) -> Option<Location<'_>> {
+        let block: &Block = self.chain.blocks.get(&index)?;
         let leaves = self.leaves(index, epoch)?;
         let path = merkle::path(leaves, usize::try_from(leaf).ok()?)?;
-        let own_quorum = |block: &Block| {
-            block
-                .voters
-                .certified_by(&block.signatures.keys().copied().collect())
+
+        // A block may be certified through a later one. Until it is certified, its own signatures are shown.
+        let has_own_quorum = |block: &&Block| {
+            let signers = block.signatures.keys().copied().collect();
+            block.voters.certified_by(&signers)
         };
-        // Until a later block is certified, the block's own signatures are shown.
-        let mut later = self.chain.blocks.range(index..);
         let signed = if block.certified {
-            later
-                .by_ref()
-                .map(|(_, block)| block)
-                .find(|block| own_quorum(block))?
+            self.blocks(index, usize::MAX).find(has_own_quorum)?
         } else {
             block
         };
-        let between = index + 1..=signed.header.index;
-        let chain = if between.is_empty() {
-            Vec::new()
-        } else {
-            self.chain
-                .blocks
-                .range(between)
-                .map(|(_, block)| block.header.clone())
-                .collect()
-        };
-        Some((path, [&**block, &**signed], chain))
+
+        let mut chain = Vec::new();
+        if signed.header.index > index {
+            let later = self.chain.blocks.range(index + 1..=signed.header.index);
+            chain.extend(later.map(|(_, block)| block.header.clone()));
+        }
+        Some(Location {
+            path,
+            block,
+            signed,
+            chain,
+        })
     }
 }
 

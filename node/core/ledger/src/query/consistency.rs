@@ -1,4 +1,5 @@
-//! Checks that several proofs belong to one history.
+//! Checks that several proofs belong to one history (docs/reference/rules.md, "Digests, blocks and
+//! certificates").
 //!
 //! [`crate::query::certificate::verify`] shows that a quorum signed one seal. It can't show that the same nodes signed nothing else, for
 //! example after their disks were rolled back. [`History`] compares proofs that each verify, and reports those that can't all be final.
@@ -60,15 +61,58 @@ struct Added {
 /// A cluster and the id of one of its generations.
 type Generation = (ClusterId, Digest);
 
+/// What a proof states: in this generation, the subject has this digest.
+struct Claim {
+    generation: Generation,
+    subject: Subject,
+    digest: Digest,
+}
+
+/// The digest that was first claimed for a subject, and the index of the proof that claimed it.
+#[derive(Debug)]
+struct FirstClaim {
+    digest: Digest,
+    proof: usize,
+}
+
+/// The last block that a recovery kept, and the index of the proof that shows it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Cut {
+    last_kept: u64,
+    proof: usize,
+}
+
 /// A set of verified proofs.
 #[derive(Debug, Default)]
 pub struct History {
     proofs: Vec<Added>,
-    /// The first claim about each subject, and the proof that made it.
-    claims: BTreeMap<(Generation, Subject), (Digest, usize)>,
-    /// The last block that was kept of each generation, and the proof that shows it.
-    last_kept: BTreeMap<Generation, (u64, usize)>,
+    claims: BTreeMap<(Generation, Subject), FirstClaim>,
+    /// The earliest cut that is shown for each generation.
+    cuts: BTreeMap<Generation, Cut>,
     contradictions: Vec<Conflict>,
+}
+
+/// What a proof states about its own generation, the most specific first.
+fn claims_of(proof: &Proof, verdict: &Verdict, generation: Generation) -> Vec<Claim> {
+    let claim = |subject, digest| Claim {
+        generation,
+        subject,
+        digest,
+    };
+
+    let seal = &proof.seal;
+    let version = |version| Subject::Seal(seal.asset.clone(), seal.epoch, version);
+    let mut claims = vec![claim(version(seal.version), verdict.digest)];
+    if let Some(before) = seal.version.checked_sub(1) {
+        claims.push(claim(version(before), seal.previous));
+    }
+
+    // The headers after the seal's block may belong to later generations, which the proof doesn't name.
+    let Header { index, previous, .. } = proof.header;
+    let header = proof.header.digest();
+    claims.push(claim(Subject::Block(index), header));
+    claims.push(claim(Subject::Successor(previous), header));
+    claims
 }
 
 impl History {
@@ -82,38 +126,30 @@ impl History {
             block: proof.header.index,
             signers: verdict.signers.clone(),
         });
-        let seal = &proof.seal;
-        let version = |version| (generation, Subject::Seal(seal.asset.clone(), seal.epoch, version));
-        let mut claims = vec![(version(seal.version), verdict.digest)];
-        if let Some(before) = seal.version.checked_sub(1) {
-            claims.push((version(before), seal.previous));
-        }
-        // The headers after the seal's block may belong to later generations, which the proof doesn't name.
-        let Header { index, previous, .. } = proof.header;
-        let header = proof.header.digest();
-        claims.push(((generation, Subject::Block(index)), header));
-        claims.push(((generation, Subject::Successor(previous)), header));
+        let mut claims = claims_of(proof, verdict, generation);
+
+        // The lineage also shows how each earlier generation ended.
         let mut parent = Lineage::default();
         for link in &lineage.0 {
             let ended = (cluster, parent.id());
-            claims.push(((ended, Subject::Recovery(parent.number())), link.recovery));
-            claims.push(((ended, Subject::Block(link.block)), link.head));
-            let earliest = self.last_kept.entry(ended).or_insert((link.block, this));
-            *earliest = (link.block, this).min(*earliest);
+            let claim = |subject, digest| Claim {
+                generation: ended,
+                subject,
+                digest,
+            };
+            claims.push(claim(Subject::Recovery(parent.number()), link.recovery));
+            claims.push(claim(Subject::Block(link.block), link.head));
+
+            let cut = Cut {
+                last_kept: link.block,
+                proof: this,
+            };
+            let earliest = self.cuts.entry(ended).or_insert(cut);
+            *earliest = cut.min(*earliest);
             parent.0.push(*link);
         }
-        // One contradiction for each proof is enough; the first is the most specific.
-        let mut found = None;
-        for (key, value) in claims {
-            match self.claims.entry(key) {
-                Entry::Vacant(vacant) => drop(vacant.insert((value, this))),
-                Entry::Occupied(claim) if claim.get().0 != value => {
-                    found.get_or_insert((claim.get().1, claim.key().1.clone()));
-                }
-                Entry::Occupied(_) => {}
-            }
-        }
-        if let Some((other, subject)) = found {
+
+        if let Some((other, subject)) = self.record_claims(claims, this) {
             self.contradictions.push(Conflict::Contradiction {
                 proofs: [other, this],
                 subject,
@@ -122,10 +158,37 @@ impl History {
         }
     }
 
+    /// Records a proof's claims. If an earlier proof contradicts one, returns its index and the subject.
+    fn record_claims(&mut self, claims: Vec<Claim>, proof: usize) -> Option<(usize, Subject)> {
+        let mut contradiction = None;
+        for Claim {
+            generation,
+            subject,
+            digest,
+        } in claims
+        {
+            match self.claims.entry((generation, subject)) {
+                Entry::Vacant(vacant) => {
+                    vacant.insert(FirstClaim { digest, proof });
+                }
+                // One contradiction for each proof is enough; the first is the most specific.
+                Entry::Occupied(first) if first.get().digest != digest => {
+                    let (_, subject) = first.key();
+                    contradiction.get_or_insert((first.get().proof, subject.clone()));
+                }
+                Entry::Occupied(_) => {}
+            }
+        }
+        contradiction
+    }
+
     /// All conflicts, contradictions first. Empty if the proofs fit one history.
     pub fn conflicts(&self) -> Vec<Conflict> {
         let abandoned = self.proofs.iter().enumerate().filter_map(|(proof, added)| {
-            let (last_kept, later) = *self.last_kept.get(&added.generation)?;
+            let Cut {
+                last_kept,
+                proof: later,
+            } = *self.cuts.get(&added.generation)?;
             (added.block > last_kept).then_some(Conflict::Abandoned {
                 proof,
                 later,

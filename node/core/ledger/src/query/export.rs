@@ -53,7 +53,7 @@ impl Ledger {
             dated: self.assets.dated().clone(),
             directions: self.safeguards.directions.clone(),
             markets: self.epoch_ms().map(|ms| (self.markets.clone(), ms)),
-            ..self.export_words(None)
+            ..self.export_without_books(None)
         }
     }
 
@@ -62,11 +62,12 @@ impl Ledger {
         let book = self.epochs.get(&epoch);
         Export {
             books: book.map(|book| (epoch, Arc::clone(book))).into_iter().collect(),
-            ..self.export_words(Some(epoch))
+            ..self.export_without_books(Some(epoch))
         }
     }
 
-    fn export_words(&self, only: Option<Epoch>) -> Export {
+    /// What every export has: the tables that resolve the numbers in statements, and the rules in force.
+    fn export_without_books(&self, only: Option<Epoch>) -> Export {
         Export {
             assets: self.assets.records().clone(),
             contracts: self.contracts.records().clone(),
@@ -109,23 +110,49 @@ impl Export {
     /// omitted, because a journal's image carries their balance and frontier. The root's journals are omitted too, because the root is
     /// never sealed and is never a contract partner.
     pub fn events(&self) -> impl Iterator<Item = Event> + '_ {
-        let named = || self.named();
-        let added = named().map(|record| Event::AssetAdded {
+        let rules = self.in_force.rules.number();
+        let adopted = (rules > 1 && self.only.is_none()).then_some(Event::RulesAdopted { rules });
+        let added = self.named().map(|record| Event::AssetAdded {
             asset: record.asset.id.clone(),
         });
         let rosters = self.rosters.iter().map(|(roster, meters)| Event::RosterAdded {
             roster: *roster,
             meters: Arc::clone(meters),
         });
-        let adopted = Some(self.in_force.rules.number()).filter(|rules| *rules > 1 && self.only.is_none());
-        let adopted = adopted.map(|rules| Event::RulesAdopted { rules });
-        let ruled = named().filter(|record| record.asset.rule != Default::default());
+        let contracts = self.exported_contracts().flat_map(|record| self.contract(record));
+        let markets = self
+            .markets
+            .iter()
+            .flat_map(|(markets, epoch_ms)| markets.events(*epoch_ms));
+        let books = self
+            .books
+            .iter()
+            .flat_map(|(epoch, book)| self.book(*epoch, book));
+
+        adopted
+            .into_iter()
+            .chain(added)
+            .chain(rosters)
+            .chain(self.asset_settings())
+            .chain(contracts)
+            .chain(markets)
+            .chain(books)
+    }
+
+    /// The assets' balancing rules, their meters' directions and their audit rules.
+    fn asset_settings(&self) -> impl Iterator<Item = Event> + '_ {
+        let ruled = self
+            .named()
+            .filter(|record| record.asset.rule != Default::default());
         let rules = ruled.map(|record| Event::RuleSet {
             asset: record.asset.id.clone(),
             rule: record.asset.rule.clone(),
         });
-        let dated = self.dated.iter();
-        let dated = dated.flat_map(|(asset, dated)| self.dated_rules(*asset, dated));
+        let dated_rules = self
+            .dated
+            .iter()
+            .flat_map(|(asset, dated)| self.dated_rules(*asset, dated));
+
         let directions = self
             .directions
             .iter()
@@ -134,36 +161,33 @@ impl Export {
                 direction: *direction,
                 by_rule_of: None,
             });
-        let audited = named().filter(|record| record.asset.audit != Default::default());
+
+        let audited = self
+            .named()
+            .filter(|record| record.asset.audit != Default::default());
         let audits = audited.map(|record| Event::AuditRuleSet {
             asset: record.asset.id.clone(),
             rule: record.asset.audit.clone(),
         });
-        // An epoch's export has only bookings, which later versions don't keep.
-        let all = self.only.is_none().then(|| self.contracts.iter());
-        let ppas = self.only.map(|_| {
-            self.firsts
-                .iter()
-                .map(|number| self.contracts.at(*number as usize))
-        });
-        let contracts = all.into_iter().flatten().chain(ppas.into_iter().flatten());
-        let contracts = contracts.flat_map(|record| self.contract(record));
-        let books = self.books.iter();
-        let books = books.flat_map(|(epoch, book)| self.book(*epoch, book));
-        adopted
-            .into_iter()
-            .chain(added)
-            .chain(rosters)
-            .chain(rules)
-            .chain(dated)
-            .chain(directions)
-            .chain(audits)
-            .chain(contracts)
-            .chain(self.markets.iter().flat_map(|(all, ms)| all.events(*ms)))
-            .chain(books)
+
+        rules.chain(dated_rules).chain(directions).chain(audits)
     }
 
-    /// All assets except the root.
+    /// All versions of all contracts. An epoch's export has only the PPAs' first versions, because it has
+    /// only bookings, which later versions don't keep.
+    fn exported_contracts(&self) -> impl Iterator<Item = &contract::Record> {
+        let (all, firsts) = match self.only {
+            None => (Some(self.contracts.iter()), None),
+            Some(_) => (None, Some(self.firsts.iter())),
+        };
+        let firsts = firsts
+            .into_iter()
+            .flatten()
+            .map(|number| self.contracts.at(*number as usize));
+        all.into_iter().flatten().chain(firsts)
+    }
+
+    /// All assets except the root, which comes first. An epoch's export announces none.
     fn named(&self) -> impl Iterator<Item = &asset::Record> {
         let count = match self.only {
             None => self.assets.len(),
@@ -190,26 +214,18 @@ impl Export {
     }
 
     fn contract(&self, record: &contract::Record) -> impl Iterator<Item = Event> + use<> {
-        let set = self.only.is_none().then(|| {
-            let first = self.contracts.at(*self.firsts.at(record.age as usize) as usize);
-            if std::ptr::eq(first, record) {
-                Event::ContractSet {
-                    contract: record.contract.clone(),
-                }
-            } else {
-                Event::ContractReplaced {
-                    ppa: first.contract.terms.id.clone(),
-                    terms: record.contract.terms.clone(),
-                }
-            }
-        });
-        let history = record.history.as_ref().filter(|_| self.only.is_none());
-        let history = history.map(|history| Event::CourseRestored {
-            contract: record.contract.terms.id.clone(),
-            status: history.status.clone(),
-            end: history.end,
-            priority: history.priority.clone(),
-        });
+        let mut terms = None;
+        let mut history = None;
+        if self.only.is_none() {
+            terms = Some(self.contract_terms(record));
+            history = record.history.as_ref().map(|history| Event::CourseRestored {
+                contract: record.contract.terms.id.clone(),
+                status: history.status.clone(),
+                end: history.end,
+                priority: history.priority.clone(),
+            });
+        }
+
         let booked = record.booked.iter();
         let booked: Vec<(Epoch, i128)> = booked
             .filter(|(epoch, _)| self.only.is_none_or(|only| only == *epoch))
@@ -218,7 +234,22 @@ impl Export {
             contract: record.contract.terms.id.clone(),
             booked,
         });
-        set.into_iter().chain(history).chain(restored)
+        terms.into_iter().chain(history).chain(restored)
+    }
+
+    /// The event that creates a contract: as a PPA's first version, or as a replacement.
+    fn contract_terms(&self, record: &contract::Record) -> Event {
+        let first = self.contracts.at(*self.firsts.at(record.age as usize) as usize);
+        if std::ptr::eq(first, record) {
+            Event::ContractSet {
+                contract: record.contract.clone(),
+            }
+        } else {
+            Event::ContractReplaced {
+                ppa: first.contract.terms.id.clone(),
+                terms: record.contract.terms.clone(),
+            }
+        }
     }
 
     fn book<'a>(&'a self, epoch: Epoch, book: &'a Book) -> impl Iterator<Item = Event> + 'a {
@@ -227,6 +258,7 @@ impl Export {
             contracts: &self.contracts,
             labels: book.labels.all(),
         };
+
         let own = book.journals.iter().filter(|(asset, _)| *asset != ROOT_HANDLE);
         let images = own.filter_map(move |(asset, journal)| {
             let newest = journal.seals().last()?;
@@ -238,6 +270,7 @@ impl Export {
                 frontier: journal.frontier(),
             })))
         });
+
         let approvals = book.approvals.iter().flat_map(move |(asset, auditors)| {
             auditors.iter().map(move |auditor| Event::Approved {
                 asset: symbols.asset(*asset).clone(),
@@ -245,6 +278,7 @@ impl Export {
                 auditor: *auditor,
             })
         });
+
         let looks_back = book.rules.is_some_and(Rules::looks_back);
         // Skip the statements of a fully sealed epoch, unless its rules need the sealed ones.
         let count = if book.open.is_empty() && !looks_back {
@@ -260,13 +294,16 @@ impl Export {
                 open,
             })
         });
+
         let rules = self.in_force.of_epoch(epoch, book.rules);
         let rules = (book.sealed > 0 && rules >= Rules::Three).then(|| Event::EpochRulesRestored {
             epoch,
             rules: rules.number(),
         });
+
         let clearings = book.clearings.values();
         let clearings = clearings.map(|record| Event::ClearingRestored(Arc::clone(&record.cleared)));
+
         images.chain(rules).chain(approvals).chain(open).chain(clearings)
     }
 }

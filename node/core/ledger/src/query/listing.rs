@@ -51,16 +51,17 @@ impl<R: Clone> Listing<R> {
 
     /// Retains only the items that match the predicate.
     #[must_use]
-    pub fn only(mut self, is_meant: impl Fn(&R) -> bool) -> Self {
+    pub fn only(mut self, predicate: impl Fn(&R) -> bool) -> Self {
         let records = &self.records;
         self.numbers
-            .retain(|number| is_meant(records.at(*number as usize)));
+            .retain(|number| predicate(records.at(*number as usize)));
         self
     }
 
     fn sorted(mut self, order: impl Fn(&R, &R) -> Ordering) -> Self {
         let record = |number: u32| self.records.at(number as usize);
-        self.numbers.sort_by(|a, b| order(record(*a), record(*b)));
+        self.numbers
+            .sort_by(|one, other| order(record(*one), record(*other)));
         self
     }
 }

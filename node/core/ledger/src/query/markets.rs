@@ -79,6 +79,8 @@ impl Ledger {
     pub fn position(&self, market: &AssetId, asset: &AssetId, epoch: Epoch) -> Option<&Position> {
         let ranks = &self.market(market)?.ranks;
         let positions = &self.clearing(market, epoch)?.cleared.positions;
+
+        // Positions are in the order of admission.
         let index = positions.binary_search_by_key(&ranks.get(asset), |one| ranks.get(&one.fill.asset));
         positions.get(index.ok()?)
     }

@@ -15,7 +15,9 @@ const MOST_NAMED: usize = 16;
 /// How much of an epoch an asset's meter values cover.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Coverage {
+    /// The asset is not known to have a meter.
     NoMeter,
+    /// It has a meter, whose value is missing or covers only a part of the epoch.
     Incomplete,
     Complete,
 }
@@ -58,6 +60,7 @@ impl Ledger {
                 read_later.entry(meter);
             }
         }
+
         self.lacking(members, epoch, names_partners, |asset| {
             if read_later.contains(asset) {
                 Coverage::Incomplete
@@ -94,27 +97,35 @@ impl Ledger {
     /// Whether nothing has been booked to an asset in an epoch yet, while an asset below it awaits its seal.
     #[doc(hidden)]
     pub fn awaits_seal_below(&self, asset: &AssetId, epoch: Epoch) -> bool {
-        self.has_unsealed(epoch)
-            && self.assets.handle(asset.as_str()).is_some_and(|top| {
-                self.journal_of(top, epoch).is_none()
-                    && self
-                        .subtree(top, epoch)
-                        .into_iter()
-                        .any(|below| self.has_open(below, epoch))
-            })
+        if !self.has_unsealed(epoch) {
+            return false;
+        }
+        let Some(top) = self.assets.handle(asset.as_str()) else {
+            return false;
+        };
+
+        let is_open = |below| self.has_open(below, epoch);
+        self.journal_of(top, epoch).is_none() && self.subtree(top, epoch).into_iter().any(is_open)
     }
 
     /// Under rules 5: whether a meter's readings stop within an epoch, and no total has replaced them there.
     fn is_partly_read(&self, meter: Handle, epoch: Epoch) -> bool {
+        if self.in_force.rules < Rules::Five {
+            return false;
+        }
+        let Some(last) = self.readings.get(&meter) else {
+            return false;
+        };
+
         let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
-        self.in_force.rules >= Rules::Five
-            && self.readings.get(&meter).is_some_and(|last| {
-                last.time.get() / epoch_ms == epoch.get()
-                    && !last.time.get().is_multiple_of(epoch_ms)
-                    && self
-                        .check_against_totals(self.assets.id(meter), last.time.plus(1), last.reading)
-                        .is_ok()
-            })
+        let last_ms = last.time.get();
+        if last_ms / epoch_ms != epoch.get() || last_ms.is_multiple_of(epoch_ms) {
+            return false;
+        }
+
+        // If a marked total covers the epoch, a reading a millisecond later would be refused.
+        self.check_against_totals(self.assets.id(meter), last.time.plus(1), last.reading)
+            .is_ok()
     }
 
     /// Whether rules 5 are in force, and the epoch had no seal when they were adopted.
@@ -129,6 +140,7 @@ impl Ledger {
             let last = self.readings.get(&asset);
             last.is_some_and(|last| last.time.get() / epoch_ms <= epoch.get()) && self.follows_rules_5(epoch)
         };
+
         if has_value && !self.is_partly_read(asset, epoch) {
             Coverage::Complete
         } else if has_value || self.first_values.has_reported_by(asset, epoch) || was_read() {
@@ -138,6 +150,7 @@ impl Ledger {
         }
     }
 
+    /// The assets that [`Ledger::missing_meters`] names for these members, given each asset's coverage.
     fn lacking<'a>(
         &self,
         members: impl Iterator<Item = &'a AssetId>,
@@ -149,6 +162,7 @@ impl Ledger {
         let mut missing = BTreeSet::new();
         // Many members may buy from one plant.
         let mut partner_has_gap: BTreeMap<Handle, bool> = BTreeMap::new();
+
         for member in members {
             let top = self.assets.handle(member.as_str());
             let own = top.map(|top| self.subtree(top, epoch)).unwrap_or_default();
@@ -161,6 +175,8 @@ impl Ledger {
                     .filter(is_incomplete)
                     .map(|asset| self.assets.id(asset)),
             );
+
+            // A gap on the other side of a non-firm contract may change what that contract delivers.
             if !self.follows_rules_5(epoch) {
                 continue;
             }

@@ -4,6 +4,7 @@ pub mod archive_rows;
 pub mod certificate;
 pub mod consistency;
 pub mod export;
+mod flows;
 pub mod listing;
 mod markets;
 mod meter_coverage;

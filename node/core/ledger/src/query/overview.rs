@@ -9,11 +9,8 @@ use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::model::contract::ContractId;
 use crate::state::ledger::Ledger;
 use crate::state::stored::Tag;
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
-
-/// The maximum length of a chain of upstreams. A longer chain is treated as a cycle.
-const DEEPEST: usize = 64;
 
 /// An epoch's sealing progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,17 +64,21 @@ pub struct Flows {
 impl Flows {
     /// The subgroup that contains all flows, if there is exactly one.
     pub fn only_group(&self, within: &AssetId) -> Option<&AssetId> {
-        let mut below = self.parties.iter().filter_map(|party| match party {
-            Party::Asset { asset, .. } if asset == within => None,
-            Party::Outside => None,
-            Party::Asset {
-                asset,
-                is_group: true,
-            } => Some(Some(asset)),
-            Party::Asset { .. } | Party::Others(_) => Some(None),
+        let mut below = self.parties.iter().filter(|party| match party {
+            Party::Asset { asset, .. } => asset != within,
+            Party::Others(_) => true,
+            Party::Outside => false,
         });
-        let only = below.next()?;
-        below.next().is_none().then_some(only)?
+        match (below.next(), below.next()) {
+            (
+                Some(Party::Asset {
+                    asset,
+                    is_group: true,
+                }),
+                None,
+            ) => Some(asset),
+            _ => None,
+        }
     }
 }
 
@@ -91,22 +92,20 @@ impl Ledger {
 
     /// An epoch's sealing progress.
     pub fn epoch_state(&self, epoch: Epoch) -> EpochState {
-        let figures = self.epochs.get(&epoch).map(|book| EpochFigures {
+        let mut figures = self.epochs.get(&epoch).map(|book| EpochFigures {
             statements: book.statements.len(),
             seals: book.sealed,
             corrections: book.corrections,
             open: book.open.len() - usize::from(book.open.contains(ROOT_HANDLE)),
             certified: book.sealed > 0 && self.certified() >= Some(book.newest_block),
         });
+
         // An epoch without statements has nothing to load from the archive.
         let archived = self.archive.epochs.get(&epoch);
-        let none = archived
-            .is_none_or(|stored| stored.bitmap.is_empty())
-            .then(EpochFigures::default);
-        EpochState {
-            epoch,
-            figures: figures.or(none),
+        if figures.is_none() && archived.is_none_or(|stored| stored.bitmap.is_empty()) {
+            figures = Some(EpochFigures::default());
         }
+        EpochState { epoch, figures }
     }
 
     /// Up to `limit` open assets of an epoch, each with whether it already has a seal (so that its open statements are late) and the
@@ -133,21 +132,22 @@ impl Ledger {
         &self,
         auditor: Option<crate::PublicKey>,
     ) -> impl Iterator<Item = (&AssetId, Epoch)> {
-        let is_audited = |handle: &u32| {
+        let is_audited = |handle: &Handle| {
             let rule = &self.assets.get(*handle).asset.audit;
             rule.approvals > 0 && auditor.is_none_or(|key| rule.auditors.contains(&key))
         };
         let handles = self.assets.ordered().map(|(_, handle)| handle);
-        let audited: Vec<u32> = handles.filter(is_audited).collect();
+        let audited: Vec<Handle> = handles.filter(is_audited).collect();
+
         let ended = self.epochs.iter().filter(|(epoch, _)| **epoch < self.epoch_now());
         ended.flat_map(move |(&epoch, book)| {
-            let waits = move |handle: &u32| {
+            let waits = move |handle: &Handle| {
                 let given = book.approvals.get(handle).zip(auditor);
                 book.open.contains(*handle)
                     && !given.is_some_and(|(given, key)| given.contains(&key))
                     && self.check_approvals(*handle, epoch).is_err()
             };
-            let waiting: Vec<u32> = audited.iter().copied().filter(waits).collect();
+            let waiting: Vec<Handle> = audited.iter().copied().filter(waits).collect();
             waiting
                 .into_iter()
                 .map(move |handle| (self.assets.id(handle), epoch))
@@ -163,6 +163,7 @@ impl Ledger {
                 *delivered.entry(contract).or_default() += stored.signed();
             }
         }
+
         let mut delivered: Vec<(u32, i128)> =
             delivered.into_iter().filter(|(_, energy)| *energy != 0).collect();
         let count = delivered.len();
@@ -174,13 +175,13 @@ impl Ledger {
 
     /// The watt-hours that an asset's subtree received and delivered in an epoch, netted per counterparty.
     pub fn exchanged(&self, epoch: Epoch, asset: &AssetId) -> (i128, i128) {
-        let journal = self
-            .assets
-            .handle(asset.as_str())
-            .and_then(|handle| Some((handle, self.journal_of(handle, epoch)?)));
-        let Some((handle, (book, journal))) = journal else {
+        let Some(handle) = self.assets.handle(asset.as_str()) else {
             return (0, 0);
         };
+        let Some((book, journal)) = self.journal_of(handle, epoch) else {
+            return (0, 0);
+        };
+
         let mut nets = RadixMap::<i128>::default();
         for number in journal.entries() {
             let stored = book.statements.get(*number);
@@ -201,134 +202,12 @@ impl Ledger {
         nets: impl Iterator<Item = (u32, i128)>,
     ) -> (i128, i128) {
         let is_below = |other| self.links_in(other, epoch).upstreams().contains(&asset);
-        nets.filter(|(other, _)| !is_below(*other))
-            .fold((0, 0), |(got, gave), (_, net)| {
-                (got + net.max(0), gave - net.min(0))
-            })
-    }
-
-    /// The flows among an asset and its direct downstream assets, each including its subtree. At most `limit` are named.
-    pub fn flows(&self, epoch: Epoch, group: &AssetId, limit: usize) -> Flows {
-        let (Some(book), Some(group)) = (self.book(epoch), self.assets.handle(group.as_str())) else {
-            return Flows::default();
-        };
-        // An unused handle represents everything outside the group.
-        let outside = u32::try_from(self.assets.records().len()).unwrap_or(Handle::MAX);
-        let mut heads = SubgroupIndex {
-            ledger: self,
-            epoch,
-            group,
-            outside,
-            known: RadixMap::default(),
-        };
-        // The flow between each pair of parties, positive from the lower handle to the higher.
-        let mut pairs: Vec<((Handle, Handle), i128)> = Vec::new();
-        let mut moved = RadixMap::<i128>::default();
-        for stored in book.statements.iter() {
-            let from = heads.of(stored.from);
-            let to = heads.of(stored.to);
-            // A reversal needs no special case, because its sides are already swapped.
-            let energy = i128::from(stored.energy);
-            match from.cmp(&to) {
-                Ordering::Less => pairs.push(((from, to), energy)),
-                Ordering::Greater => pairs.push(((to, from), -energy)),
-                // An internal flow lists the party without adding to its volume.
-                Ordering::Equal => drop(moved.entry(from)),
-            }
+        let mut received_wh = 0;
+        let mut delivered_wh = 0;
+        for (_, net_wh) in nets.filter(|(other, _)| !is_below(*other)) {
+            received_wh += net_wh.max(0);
+            delivered_wh -= net_wh.min(0);
         }
-        pairs.sort_unstable_by_key(|(pair, _)| *pair);
-        let same = pairs.chunk_by(|(a, _), (b, _)| a == b);
-        let nets = same.map(|some| (some[0].0, some.iter().map(|(_, energy)| energy).sum::<i128>()));
-        let nets: Vec<((Handle, Handle), i128)> = nets.filter(|(_, energy)| *energy != 0).collect();
-        for ((a, b), energy) in &nets {
-            *moved.entry(*a) += energy.abs();
-            *moved.entry(*b) += energy.abs();
-        }
-        // Always list the group and the outside, followed by the parties with the largest volume.
-        let is_named = |handle| handle == group || handle == outside;
-        let mut parties: Vec<(bool, Reverse<i128>, Handle)> = moved
-            .iter()
-            .map(|(handle, energy)| (!is_named(handle), Reverse(*energy), handle))
-            .collect();
-        parties.sort_unstable();
-        let others = parties.len().saturating_sub(limit);
-        let mut places = RadixMap::<usize>::default();
-        for (place, (.., handle)) in parties.iter().enumerate() {
-            *places.entry(*handle) = place.min(limit);
-        }
-        let place = |handle| places.get(handle).copied().unwrap_or(limit);
-        let mut flows = BTreeMap::<(usize, usize), i128>::new();
-        for ((a, b), energy) in nets {
-            let (from, to) = if energy > 0 {
-                (place(a), place(b))
-            } else {
-                (place(b), place(a))
-            };
-            if from != to {
-                *flows.entry((from, to)).or_default() += energy.abs();
-            }
-        }
-        let mut flows: Vec<_> = flows
-            .into_iter()
-            .map(|((from, to), energy)| (from, to, energy))
-            .collect();
-        flows.sort_by_key(|(_, _, energy)| Reverse(*energy));
-        parties.truncate(limit);
-        let party = |(.., handle): (bool, Reverse<i128>, Handle)| {
-            if handle == outside {
-                Party::Outside
-            } else {
-                Party::Asset {
-                    asset: self.assets.id(handle).clone(),
-                    is_group: handle != group && !self.assets.get(handle).downstream.is_empty(),
-                }
-            }
-        };
-        let mut parties: Vec<Party> = parties.into_iter().map(party).collect();
-        if others > 0 {
-            parties.push(Party::Others(others));
-        }
-        Flows { parties, flows }
-    }
-}
-
-/// Maps each asset to the direct child of a group that it belongs to.
-struct SubgroupIndex<'a> {
-    ledger: &'a Ledger,
-    epoch: Epoch,
-    group: Handle,
-    /// The sentinel handle for assets outside the group.
-    outside: Handle,
-    known: RadixMap<Handle>,
-}
-
-impl SubgroupIndex<'_> {
-    fn of(&mut self, asset: Handle) -> Handle {
-        if let Some(head) = self.known.get(asset) {
-            return *head;
-        }
-        let mut head = asset;
-        for _ in 0..DEEPEST {
-            if head == self.group {
-                break;
-            }
-            let upstream = self.upstream(head);
-            if upstream == self.group {
-                break;
-            }
-            if head == ROOT_HANDLE || upstream == ROOT_HANDLE {
-                head = self.outside;
-                break;
-            }
-            head = upstream;
-        }
-        *self.known.entry(asset) = head;
-        head
-    }
-
-    /// An asset's parent: the asset that it delivers to or, if that is the grid, the one that it draws from.
-    fn upstream(&self, asset: Handle) -> Handle {
-        let [from, to] = self.ledger.links_in(asset, self.epoch).upstreams();
-        if to == ROOT_HANDLE { from } else { to }
+        (received_wh, delivered_wh)
     }
 }

@@ -56,39 +56,47 @@ impl Ledger {
     /// Two PPAs of the same seller and buyer whose lifetimes overlap, the older first. At least one of them is among `new`.
     pub fn overlap(&self, new: &BTreeSet<ContractId>) -> Option<[Ppa<'_>; 2]> {
         let records = new.iter().filter_map(|id| self.contracts.named(id));
-        let mut flows: BTreeMap<_, Vec<Ppa<'_>>> =
+        let mut by_seller_and_buyer: BTreeMap<_, Vec<Ppa<'_>>> =
             records.map(|record| (record.roles(), Vec::new())).collect();
-        let sides: BTreeSet<_> = flows.keys().flatten().copied().collect();
+
+        // Either side may own a PPA.
+        let sides: BTreeSet<_> = by_seller_and_buyer.keys().flatten().copied().collect();
         for number in sides.iter().flat_map(|side| &self.assets.get(*side).contracts) {
             let ppa = self.contracts.view(self.contracts.get(*number));
-            if let Some(flow) = flows.get_mut(&ppa.first.roles())
+            if let Some(ppas) = by_seller_and_buyer.get_mut(&ppa.first.roles())
                 && !ppa.lifetime().is_empty()
                 && !self.has_lapsed(&ppa.terms().id)
             {
-                flow.push(ppa);
+                ppas.push(ppa);
             }
         }
-        flows.into_values().find_map(|mut flow| {
-            // A batch may have thousands of trades between two parties, so don't compare all pairs.
-            flow.sort_by_key(|ppa| ppa.lifetime().start);
-            let mut longest: Option<Ppa<'_>> = None;
-            for ppa in flow {
-                if let Some(earlier) = longest
-                    && ppa.lifetime().start < earlier.lifetime().end
-                    && [earlier, ppa].iter().any(|ppa| new.contains(&ppa.terms().id))
-                {
-                    return Some(if earlier.age() < ppa.age() {
-                        [earlier, ppa]
-                    } else {
-                        [ppa, earlier]
-                    });
-                }
-                longest = longest
-                    .into_iter()
-                    .chain([ppa])
-                    .max_by_key(|ppa| ppa.lifetime().end);
-            }
-            None
-        })
+
+        by_seller_and_buyer
+            .into_values()
+            .find_map(|ppas| first_overlap(ppas, new))
     }
+}
+
+/// Two of these PPAs whose lifetimes overlap, the older first. At least one of them is among `new`.
+fn first_overlap<'a>(mut ppas: Vec<Ppa<'a>>, new: &BTreeSet<ContractId>) -> Option<[Ppa<'a>; 2]> {
+    // A batch may have thousands of trades between two parties, so don't compare all pairs. Each PPA is
+    // compared with the one that ends last among those that start before it.
+    ppas.sort_by_key(|ppa| ppa.lifetime().start);
+    let mut ppas = ppas.into_iter();
+    let mut ends_last = ppas.next()?;
+
+    let is_new = |ppa: Ppa<'_>| new.contains(&ppa.terms().id);
+    for ppa in ppas {
+        if ppa.lifetime().start < ends_last.lifetime().end && (is_new(ends_last) || is_new(ppa)) {
+            return Some(if ends_last.age() < ppa.age() {
+                [ends_last, ppa]
+            } else {
+                [ppa, ends_last]
+            });
+        }
+        if ppa.lifetime().end >= ends_last.lifetime().end {
+            ends_last = ppa;
+        }
+    }
+    None
 }

@@ -7,7 +7,7 @@ use crate::model::balance::Balance;
 use crate::model::contract::{Contract, ContractId, Status};
 use crate::model::merit_order::rank;
 use crate::model::statement::{Statement, StatementId};
-use crate::state::journal::SealRecord;
+use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::stored::Tag;
 use std::ops::Bound;
@@ -100,6 +100,7 @@ impl Ledger {
         let newest_first = |(a_booked, a): &(u64, &Asset), (b_booked, b): &(u64, &Asset)| {
             b_booked.cmp(a_booked).then_with(|| a.id.cmp(&b.id))
         };
+
         // The caller holds the ledger's lock, so sort only the assets that are returned.
         if let Some(last) = limit.checked_sub(1).filter(|last| *last < assets.len()) {
             assets.select_nth_unstable_by(last, newest_first);
@@ -128,12 +129,14 @@ impl Ledger {
 
     /// The energy that all versions of a PPA booked in an epoch, in watt-hours.
     pub fn contract_booked(&self, id: &ContractId, epoch: Epoch) -> i128 {
-        let number = self.contracts.known(id).ok();
-        number
-            .and_then(|n| {
-                let booked = self.contracts.get(n).booked.get(epoch);
-                booked.or_else(|| self.cached_booked(n, epoch))
-            })
+        let Ok(number) = self.contracts.known(id) else {
+            return 0;
+        };
+
+        // The bookings of an archived epoch are stored with the epoch.
+        let booked = self.contracts.get(number).booked.get(epoch);
+        booked
+            .or_else(|| self.cached_booked(number, epoch))
             .unwrap_or_default()
     }
 
@@ -160,7 +163,9 @@ impl Ledger {
             return Vec::new();
         };
         let numbers = self.assets.get(handle).contracts.iter();
-        let mut contracts: Vec<&Contract> = numbers.map(|n| &self.contracts.get(*n).contract).collect();
+        let mut contracts: Vec<&Contract> = numbers
+            .map(|number| &self.contracts.get(*number).contract)
+            .collect();
         contracts.sort_by(|a, b| rank(a).cmp(&rank(b)));
         contracts
     }
@@ -256,10 +261,12 @@ impl Ledger {
         };
         let before = before.map_or(Bound::Unbounded, Bound::Excluded);
         let range = (Bound::Unbounded, before);
+
         let live = self.epochs.range(range).rev();
         let live = live.filter(|(_, book)| book.journals.contains(handle));
         let mut live = live.map(|(epoch, _)| *epoch).peekable();
         let mut archived = self.archived_epochs_of(handle, range).rev().peekable();
+
         let newest_first = std::iter::from_fn(|| match (live.peek(), archived.peek()) {
             (Some(live_epoch), Some(archived_epoch)) if live_epoch < archived_epoch => archived.next(),
             (None, _) => archived.next(),
@@ -305,9 +312,9 @@ impl Ledger {
     pub fn eaf_figures(&self, record: &SealRecord) -> EafFigures {
         let seal = &record.seal;
         let watermark = usize::try_from(seal.watermark).unwrap_or(usize::MAX);
-        let closed = watermark.saturating_sub(record.booked as usize);
+        let before_sealing = watermark.saturating_sub(record.booked as usize);
         let upstreams = [&seal.upstream_from, &seal.upstream_to];
-        self.figures(&seal.asset, seal.epoch, upstreams, watermark, closed)
+        self.figures(&seal.asset, seal.epoch, upstreams, watermark, before_sealing)
     }
 
     /// EAF's figures for a journal without a seal. Takes time linear in its length.
@@ -317,14 +324,15 @@ impl Ledger {
         self.figures(asset, epoch, [&from, &to], len, len)
     }
 
-    /// Computes the figures over a journal's first `watermark` statements, and the balance sum over the first `closed`.
+    /// Computes the figures over a journal's first `watermark` statements, and the balance sum over the first
+    /// `before_sealing`, which the sealing found there.
     fn figures(
         &self,
         asset: &AssetId,
         epoch: Epoch,
         upstreams: [&AssetId; 2],
         watermark: usize,
-        closed: usize,
+        before_sealing: usize,
     ) -> EafFigures {
         let mut figures = EafFigures::default();
         let Some(handle) = self.assets.handle(asset.as_str()) else {
@@ -333,9 +341,10 @@ impl Ledger {
         let Some((book, journal)) = self.journal_of(handle, epoch) else {
             return figures;
         };
+
         let [upstream_from, upstream_to] = upstreams.map(|upstream| self.assets.handle(upstream.as_str()));
-        let mut before_in = 0;
-        let mut before_out = 0;
+        let mut in_before_sealing_wh = 0;
+        let mut out_before_sealing_wh = 0;
         for (place, number) in journal.entries().iter().take(watermark).enumerate() {
             let stored = book.statements.get(*number);
             // A reversal is subtracted from the flow in the original direction.
@@ -346,7 +355,8 @@ impl Ledger {
             };
             let energy = sign * i128::from(stored.energy);
             let co2 = sign * i128::from(stored.co2);
-            if place >= closed && matches!(stored.tag, Tag::Residual | Tag::Closing { .. }) {
+
+            if place >= before_sealing && matches!(stored.tag, Tag::Residual | Tag::Closing { .. }) {
                 figures.closing_co2 += if to == handle { co2 } else { -co2 };
             }
             if to == handle {
@@ -364,15 +374,17 @@ impl Ledger {
                     figures.upstream_co2 -= co2;
                 }
             }
-            if place + 1 == closed {
-                before_in = figures.energy_in;
-                before_out = figures.energy_out;
+
+            if place + 1 == before_sealing {
+                in_before_sealing_wh = figures.energy_in;
+                out_before_sealing_wh = figures.energy_out;
             }
         }
-        figures.balance_sum = if before_out > before_in {
-            -before_out
+
+        figures.balance_sum = if out_before_sealing_wh > in_before_sealing_wh {
+            -out_before_sealing_wh
         } else {
-            before_in
+            in_before_sealing_wh
         };
         figures
     }
@@ -417,42 +429,41 @@ impl Ledger {
         offset: usize,
         limit: usize,
     ) -> Vec<(AssetId, Statement)> {
-        let mut before = offset;
-        let wanted = match asset {
+        let only_asset = match asset {
             None => None,
             Some(id) => match self.assets.handle(id.as_str()) {
                 Some(handle) => Some(handle),
                 None => return Vec::new(),
             },
         };
-        let mut late = Vec::new();
-        let range = epoch.map_or((Bound::Unbounded, Bound::Unbounded), |epoch| {
-            (Bound::Included(epoch), Bound::Included(epoch))
-        });
+        let bound = epoch.map_or(Bound::Unbounded, Bound::Included);
+
         // Only an epoch with a seal can have late statements.
-        let sealed = self.epochs.range(range).filter(|(_, book)| book.sealed > 0);
+        let sealed = self
+            .epochs
+            .range((bound, bound))
+            .filter(|(_, book)| book.sealed > 0);
+        let mut to_skip = offset;
+        let mut late = Vec::new();
         for (epoch, book) in sealed {
-            let candidates: Vec<Handle> = match wanted {
+            let candidates = match only_asset {
                 Some(handle) => vec![handle],
-                None => {
-                    let is_sealed =
-                        |handle: &Handle| book.journals.get(*handle).is_some_and(|j| j.is_sealed());
-                    let mut open: Vec<Handle> = book.open.handles().filter(is_sealed).collect();
-                    open.sort_by_key(|handle| self.assets.id(*handle));
-                    open
-                }
+                None => self.assets_with_late_statements(book),
             };
             for handle in candidates {
-                let Some(journal) = book.journals.get(handle).filter(|j| j.is_sealed()) else {
+                let Some(journal) = book.journals.get(handle).filter(|journal| journal.is_sealed()) else {
                     continue;
                 };
-                let open = journal.open_entries().len();
-                let left_out = open.min(before);
-                before -= left_out;
-                if left_out == open {
+
+                // Skip whole journals without building their statements.
+                let count = journal.open_entries().len();
+                let skipped = count.min(to_skip);
+                to_skip -= skipped;
+                if skipped == count {
                     continue;
                 }
-                for statement in self.open_part(*epoch, book, journal).skip(left_out) {
+
+                for statement in self.open_part(*epoch, book, journal).skip(skipped) {
                     if late.len() == limit {
                         return late;
                     }
@@ -463,12 +474,24 @@ impl Ledger {
         late
     }
 
+    /// The assets that have both a seal and statements past it, in id order.
+    fn assets_with_late_statements(&self, book: &Book) -> Vec<Handle> {
+        let is_sealed = |handle: &Handle| {
+            book.journals
+                .get(*handle)
+                .is_some_and(|journal| journal.is_sealed())
+        };
+        let mut assets: Vec<Handle> = book.open.handles().filter(is_sealed).collect();
+        assets.sort_by_key(|handle| self.assets.id(*handle));
+        assets
+    }
+
     /// The block that the entry at `index` made.
     pub fn block(&self, index: u64) -> Option<&Block> {
         self.chain.blocks.get(&index).map(|block| &**block)
     }
 
-    /// The blocks from `index` on, at most `limit`.
+    /// The blocks from the index `from` on, at most `limit`.
     pub fn blocks(&self, from: u64, limit: usize) -> impl Iterator<Item = &Block> {
         self.chain
             .blocks
@@ -483,7 +506,7 @@ impl Ledger {
         blocks.map(|(index, block)| (*index, block.peek().header.count))
     }
 
-    /// The newest blocks from `index` on, at most `limit`, oldest first.
+    /// The newest blocks from the index `from` on, at most `limit`, oldest first.
     pub fn newest_blocks(&self, from: u64, limit: usize) -> Vec<&Block> {
         let newest = self.chain.blocks.range(from..).rev().take(limit);
         let mut blocks: Vec<&Block> = newest.map(|(_, block)| &**block).collect();

@@ -1,7 +1,8 @@
 //! The sets of voters and admins that a verifier can trust, given only the genesis.
 //!
 //! A set is trusted if it is the genesis's, or if the quorum of a trusted set of voters or the threshold of a trusted set of admins
-//! [endorsed](Action::Endorse) it. Signing a recovery endorses its members.
+//! [endorsed](Action::Endorse) it. Signing a recovery endorses its members
+//! (docs/reference/rules.md, "Endorsements").
 
 use crate::crypto::digest::ClusterId;
 use crate::crypto::key::PublicKey;
@@ -92,14 +93,17 @@ impl Trust {
         if genesis.nodes.len() > 1 || !has_grown(&all) {
             return Ok(all);
         }
-        let after = |count: usize| {
+
+        // Find the fewest endorsements that link three voters, and start again from there without the
+        // founder alone.
+        let trust_after = |count: usize| {
             let mut first = links.clone();
             first.endorsements.truncate(count);
             Trust::of(genesis, &first)
         };
         let counts = Vec::from_iter(0..links.endorsements.len());
-        let count = counts.partition_point(|count| !after(*count).is_ok_and(|trust| has_grown(&trust)));
-        let mut grown = after(count)?;
+        let count = counts.partition_point(|count| !trust_after(*count).is_ok_and(|trust| has_grown(&trust)));
+        let mut grown = trust_after(count)?;
         grown.voters.retain(|voters| voters.len() > 1);
         grown.follow(genesis, links)
     }
@@ -112,44 +116,61 @@ impl Trust {
     /// Follows the links from these sets.
     pub(crate) fn follow(self, genesis: &Genesis, links: &Links) -> Result<Trust, LinkError> {
         let cluster = genesis.cluster();
-        let mut voters: BTreeMap<Vec<Voter>, Keys> = BTreeMap::new();
-        let mut admins: BTreeMap<&Keys, Keys> = BTreeMap::new();
+
+        // Collect who endorsed each set.
+        let mut endorsed_voters: BTreeMap<Vec<Voter>, Keys> = BTreeMap::new();
+        let mut endorsed_admins: BTreeMap<&Keys, Keys> = BTreeMap::new();
         for (place, envelope) in links.endorsements.iter().enumerate() {
-            let sets = endorsed(envelope).filter(|_| envelope.verify(cluster));
-            let sets = sets.ok_or(LinkError::Endorsement(place))?;
-            voters.entry(sets.0.to_vec()).or_default().insert(envelope.signer);
-            admins.entry(sets.1).or_default().insert(envelope.signer);
+            let (voters, admins) = endorsed(envelope).ok_or(LinkError::Endorsement(place))?;
+            if !envelope.verify(cluster) {
+                return Err(LinkError::Endorsement(place));
+            }
+            endorsed_voters
+                .entry(voters.to_vec())
+                .or_default()
+                .insert(envelope.signer);
+            endorsed_admins.entry(admins).or_default().insert(envelope.signer);
         }
-        let mut new = self;
         for (place, recovery) in links.recoveries.iter().enumerate() {
             let signers = recovery_signers(recovery, cluster).ok_or(LinkError::Recovery(place))?;
             let members = recovery.members.iter().map(|member| (member.node, member.key));
-            voters.entry(voters_of(members)).or_default().extend(signers);
+            endorsed_voters
+                .entry(voters_of(members))
+                .or_default()
+                .extend(signers);
         }
-        let threshold = |admins: &Keys| {
-            if genesis.is_joint() {
-                admins.len() / 2 + 1
-            } else {
-                1
-            }
-        };
+
+        // Each round finds the sets for which those of the last round vouch.
         let mut trust = Trust::default();
-        while new != Trust::default() {
-            let vouch = |signers: &Keys| {
-                let suffice = |set: &Keys| set.intersection(signers).count() >= threshold(set);
-                new.certifies(signers) || new.admins.iter().any(suffice)
-            };
-            let voters = voters.extract_if(.., |_, signers| vouch(signers));
-            let admins = admins.extract_if(.., |_, signers| vouch(signers));
+        let mut newest = self;
+        while newest != Trust::default() {
+            let voters =
+                endorsed_voters.extract_if(.., |_, signers| newest.is_convinced_by(signers, genesis));
+            let admins =
+                endorsed_admins.extract_if(.., |_, signers| newest.is_convinced_by(signers, genesis));
             let next = Trust {
                 voters: voters.map(|(set, _)| set).collect(),
                 admins: admins.map(|(set, _)| set.clone()).collect(),
             };
-            trust.voters.extend(new.voters);
-            trust.admins.extend(new.admins);
-            new = next;
+            trust.voters.extend(newest.voters);
+            trust.admins.extend(newest.admins);
+            newest = next;
         }
         Ok(trust)
+    }
+
+    /// Whether these keys are a quorum of a trusted set of voters, or enough of a trusted set of admins for
+    /// an admin action.
+    fn is_convinced_by(&self, signers: &Keys, genesis: &Genesis) -> bool {
+        let have_signed = |admins: &Keys| {
+            let needed = if genesis.is_joint() {
+                admins.len() / 2 + 1
+            } else {
+                1
+            };
+            admins.intersection(signers).count() >= needed
+        };
+        self.certifies(signers) || self.admins.iter().any(have_signed)
     }
 
     /// Whether these keys are a quorum of a trusted set of voters.
@@ -159,7 +180,9 @@ impl Trust {
 
     /// Whether this set of voters is trusted, or differs from a trusted one only by revoked keys.
     pub fn has_voters(&self, voters: &[Voter]) -> bool {
-        let same = |(a, b): (&Voter, &Voter)| a.node == b.node && (a.key.is_none() || a.key == b.key);
+        let same = |(voter, trusted): (&Voter, &Voter)| {
+            voter.node == trusted.node && (voter.key.is_none() || voter.key == trusted.key)
+        };
         let covers = |set: &Vec<Voter>| set.len() == voters.len() && voters.iter().zip(set).all(same);
         self.voters.iter().any(covers)
     }
