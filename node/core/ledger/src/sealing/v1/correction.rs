@@ -1,4 +1,5 @@
-//! Corrections under rules 1: the next version of a seal, which covers the late statements and reverses no booking.
+//! Corrections under rules 1: the next version of a seal, which covers the late statements and reverses no
+//! booking (docs/reference/rules.md, "Corrections").
 
 use crate::base::units::Epoch;
 use crate::log::refusal::Refusal;
@@ -15,20 +16,20 @@ impl Ledger {
         epoch: Epoch,
     ) -> Result<SealRef, Refusal> {
         let asset = self.assets.id(handle);
-        match self.journal_of(handle, epoch) {
-            Some((_, journal)) if journal.is_sealed() => {
-                if journal.open_entries().is_empty() {
-                    return Err(Refusal::NothingLate {
-                        asset: asset.clone(),
-                        epoch,
-                    });
-                }
-                self.make_seal(work, handle, epoch)
-            }
-            _ => Err(Refusal::NotSealed {
+        let journal = self.journal_of(handle, epoch).map(|(_, journal)| journal);
+        let Some(journal) = journal.filter(|journal| journal.is_sealed()) else {
+            return Err(Refusal::NotSealed {
                 asset: asset.clone(),
                 epoch,
-            }),
+            });
+        };
+        if journal.open_entries().is_empty() {
+            return Err(Refusal::NothingLate {
+                asset: asset.clone(),
+                epoch,
+            });
         }
+
+        self.make_seal(work, handle, epoch)
     }
 }

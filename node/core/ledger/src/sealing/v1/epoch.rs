@@ -1,7 +1,8 @@
 //! Seals a whole epoch under rules 1: downstream before upstream, and contract owners before their partners.
 //!
 //! Passes repeat until one produces no seal. A pass is O(n log n) in the epoch's assets with their upstreams, downstreams and
-//! contracts; other assets are never visited.
+//! contracts; other assets are never visited. The steps are those of docs/reference/rules.md, "Sealing a
+//! whole epoch".
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
@@ -84,6 +85,7 @@ impl Ledger {
         let members = self.concerned(epoch, scope);
         let mut queue = Queue::new(self, epoch, &members, |owner| self.partners(owner, epoch));
         work.make_room(members.len());
+
         let mut pass = Pass::default();
         while let Some((rank, handle)) = queue.next() {
             if self.has_open(handle, epoch) {
@@ -97,6 +99,7 @@ impl Ledger {
             }
             queue.done(rank);
         }
+
         pass.held.sort_by(|a, b| a.asset.cmp(&b.asset));
         pass
     }
@@ -116,16 +119,18 @@ pub(crate) type Rank = u32;
 struct Member {
     handle: Handle,
     /// The number of unfinished direct downstream members.
-    below: u32,
+    pending_below: u32,
     /// The number of unfinished members that own a contract with this member as partner.
-    owners: u32,
+    pending_owners: u32,
     done: bool,
     /// The member's distinct upstreams and partners among the members, as indices into [`Queue::links`].
     upstreams: Range<usize>,
     partners: Range<usize>,
 }
 
-/// The order of a pass: the free ready member with the least id; if none is free, the ready one with the least id.
+/// The order of a pass: the free ready member with the least id; if none is free, the ready one with the
+/// least id. A member is *ready* once those directly below it are done, and *free* once the owners of its
+/// contracts are.
 pub(crate) struct Queue {
     /// The members, indexed by rank.
     members: Vec<Member>,
@@ -144,22 +149,25 @@ impl Queue {
         handles: &[Handle],
         partners: impl Fn(Handle) -> P,
     ) -> Queue {
+        // Rank the members by id. Most comparisons are decided by the prefixes, without looking the ids up.
         let id = |handle: Handle| ledger.assets.id(handle);
         let mut order: Vec<(u128, Handle)> = handles
             .iter()
-            .map(|handle| (beginning(id(*handle).as_str()), *handle))
+            .map(|handle| (sort_prefix(id(*handle).as_str()), *handle))
             .collect();
-        order.sort_unstable_by(|(a_begins, a), (b_begins, b)| {
-            a_begins.cmp(b_begins).then_with(|| id(*a).cmp(id(*b)))
+        order.sort_unstable_by(|(a_prefix, a), (b_prefix, b)| {
+            a_prefix.cmp(b_prefix).then_with(|| id(*a).cmp(id(*b)))
         });
         let mut ranks: RadixMap<Rank> = RadixMap::default();
         for ((_, handle), rank) in order.iter().zip(0..) {
             *ranks.entry(*handle) = rank;
         }
 
+        // All members' links share one vector. `add_links` appends the distinct ranks of those handles that
+        // are members, and returns their range.
         let mut links: Vec<Rank> = Vec::with_capacity(handles.len() * 2);
         let mut found = Vec::new();
-        let mut among = |handles: &mut dyn Iterator<Item = Handle>| {
+        let mut add_links = |handles: &mut dyn Iterator<Item = Handle>| {
             found.clear();
             found.extend(handles.filter_map(|handle| ranks.get(handle)));
             found.sort_unstable();
@@ -173,23 +181,26 @@ impl Queue {
             let upstreams = ledger.links_in(handle, epoch).upstreams();
             members.push(Member {
                 handle,
-                below: 0,
-                owners: 0,
+                pending_below: 0,
+                pending_owners: 0,
                 done: false,
-                upstreams: among(&mut upstreams.into_iter()),
-                partners: among(&mut partners(handle)),
+                upstreams: add_links(&mut upstreams.into_iter()),
+                partners: add_links(&mut partners(handle)),
             });
         }
+
+        // Count what each member waits for.
         for place in 0..members.len() {
             let upstreams = members[place].upstreams.clone();
             let partners = members[place].partners.clone();
             for rank in &links[upstreams] {
-                members[*rank as usize].below += 1;
+                members[*rank as usize].pending_below += 1;
             }
             for rank in &links[partners] {
-                members[*rank as usize].owners += 1;
+                members[*rank as usize].pending_owners += 1;
             }
         }
+
         let mut queue = Queue {
             members,
             links,
@@ -197,18 +208,22 @@ impl Queue {
             bound: BinaryHeap::new(),
         };
         for (_, rank) in (0..queue.members.len()).zip(0..) {
-            queue.place(rank);
+            queue.enqueue(rank);
         }
         queue
     }
 
     /// Enqueues a member that has just become ready or free.
-    fn place(&mut self, rank: Rank) {
+    fn enqueue(&mut self, rank: Rank) {
         let member = &self.members[rank as usize];
-        match (member.done, member.below, member.owners) {
-            (false, 0, 0) => self.free.push(Reverse(rank)),
-            (false, 0, _) => self.bound.push(Reverse(rank)),
-            _ => {}
+        if member.done || member.pending_below > 0 {
+            return;
+        }
+
+        if member.pending_owners == 0 {
+            self.free.push(Reverse(rank));
+        } else {
+            self.bound.push(Reverse(rank));
         }
     }
 
@@ -238,27 +253,27 @@ impl Queue {
         let upstreams = member.upstreams.clone();
         let partners = member.partners.clone();
         for link in upstreams {
-            self.count_off(link, |upstream| &mut upstream.below);
+            self.count_down(link, |upstream| &mut upstream.pending_below);
         }
         for link in partners {
-            self.count_off(link, |partner| &mut partner.owners);
+            self.count_down(link, |partner| &mut partner.pending_owners);
         }
     }
 
     /// Decrements a linked member's count of pending dependencies.
-    fn count_off(&mut self, link: usize, waits_for: fn(&mut Member) -> &mut u32) {
+    fn count_down(&mut self, link: usize, waits_for: fn(&mut Member) -> &mut u32) {
         let rank = self.links[link];
-        let left = waits_for(&mut self.members[rank as usize]);
-        *left -= 1;
-        if *left == 0 {
-            self.place(rank);
+        let pending = waits_for(&mut self.members[rank as usize]);
+        *pending -= 1;
+        if *pending == 0 {
+            self.enqueue(rank);
         }
     }
 }
 
 /// The first sixteen bytes of a name as a sort key. Names that differ in these bytes sort like their keys, because no name contains
 /// a NUL.
-fn beginning(name: &str) -> u128 {
+fn sort_prefix(name: &str) -> u128 {
     let mut bytes = [0; 16];
     let length = name.len().min(bytes.len());
     bytes[..length].copy_from_slice(&name.as_bytes()[..length]);

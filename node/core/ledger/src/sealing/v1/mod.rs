@@ -1,6 +1,7 @@
 //! Seals one asset under rules 1: checks the preconditions, calls [`crate::model::seal::close`] and books its result.
 //!
-//! That function is pure, so a refused seal changes nothing.
+//! That function is pure, so a refused seal changes nothing. The steps are those of
+//! docs/reference/rules.md, "Sealing an asset".
 
 pub mod correction;
 pub mod epoch;
@@ -21,7 +22,7 @@ use crate::state::rules_version::Rules;
 use std::sync::Arc;
 
 /// The maximum number of open assets listed in a refusal.
-const LISTED: usize = 16;
+const MAX_LISTED: usize = 16;
 
 impl Ledger {
     /// Creates seal version 0 of `(asset, epoch)` under rules 1.
@@ -55,6 +56,7 @@ impl Ledger {
     ) -> Result<SealRef, Refusal> {
         self.check_downstream(asset, epoch)?;
         let approvals = self.check_approvals(asset, epoch)?;
+
         let first = StatementId {
             index: work.index,
             position: work.next_position(),
@@ -66,6 +68,7 @@ impl Ledger {
                 epoch,
             });
         };
+
         let mut partners = LedgerPartners::new(self, asset, epoch, opening.contracts.len());
         let closed = close(opening, &mut partners).map_err(|_| Refusal::OutOfRange {
             figure: "a figure of the seal".to_owned(),
@@ -83,6 +86,7 @@ impl Ledger {
         let Some(book) = self.epochs.get(&epoch) else {
             return Ok(());
         };
+
         // Intersect the two sets by iterating over the smaller one.
         let mut open: Vec<Handle> = if downstream.len() <= book.open.len() {
             downstream
@@ -96,17 +100,19 @@ impl Ledger {
                 .filter(|handle| downstream.contains(handle))
                 .collect()
         };
+
         // Drop the assets that are downstream only in other epochs.
         open.retain(|handle| self.links_in(*handle, epoch).names(asset));
         if open.is_empty() {
             return Ok(());
         }
+
         let mut assets: Vec<AssetId> = open
             .into_iter()
             .map(|handle| self.assets.id(handle).clone())
             .collect();
         assets.sort();
-        assets.truncate(LISTED);
+        assets.truncate(MAX_LISTED);
         Err(Refusal::DownstreamOpen {
             asset: self.assets.id(asset).clone(),
             epoch,
@@ -124,6 +130,7 @@ impl Ledger {
         if record.audit.auditors.is_empty() && record.audit.approvals == 0 {
             return Ok(Vec::new());
         }
+
         let given = self
             .epochs
             .get(&epoch)
@@ -179,16 +186,16 @@ impl Ledger {
         })
     }
 
-    /// Books a sealing's drafted statements and advances the watermark.
-    fn commit(
+    /// Books a sealing's drafted statements, and returns their number.
+    fn book_drafts(
         &mut self,
         work: &mut ApplyContext,
         asset: Handle,
         epoch: Epoch,
         first: StatementId,
-        closed: Closed,
+        closed: &Closed,
         leaves: &[Digest],
-    ) -> SealRef {
+    ) -> u32 {
         let mut booked = 0;
         for (statement, leaf) in closed.statements().zip(leaves) {
             debug_assert_eq!(
@@ -200,11 +207,13 @@ impl Ledger {
             );
             work.next_id();
             booked += 1;
+
             // This can't fail: a draft names only existing assets and contracts.
             let Some(stored) = self.stored(asset, statement) else {
                 continue;
             };
             self.append_hashed(epoch, stored, *leaf);
+
             if let Kind::Contract { contract, .. } = &statement.kind
                 && let Some(number) = self.own_contract(asset, contract)
             {
@@ -215,6 +224,20 @@ impl Ledger {
                 *record.booked.entry(epoch) += statement.energy.wide();
             }
         }
+        booked
+    }
+
+    /// Books a sealing's statements, records its seal and advances the watermark.
+    fn commit(
+        &mut self,
+        work: &mut ApplyContext,
+        asset: Handle,
+        epoch: Epoch,
+        first: StatementId,
+        closed: Closed,
+        leaves: &[Digest],
+    ) -> SealRef {
+        let booked = self.book_drafts(work, asset, epoch, first, &closed, leaves);
 
         let Closed {
             seal,
@@ -228,6 +251,7 @@ impl Ledger {
         let seal = Arc::new(seal);
         let leaf = u32::try_from(work.seals.len()).unwrap_or(u32::MAX);
         work.seals.push(digest);
+
         let book = self.book_mut(epoch);
         book.rules = Some(Rules::of_seal(&seal));
         book.sealed += 1;
@@ -235,6 +259,7 @@ impl Ledger {
         book.newest_block = work.index;
         book.open.remove(asset);
         book.approvals.remove(&asset);
+
         let journal = book.journals.filled(asset, Journal::of);
         let record = SealRecord {
             seal: Arc::clone(&seal),
@@ -244,6 +269,7 @@ impl Ledger {
             booked,
         };
         journal.seal(record, sealed, frontier);
+
         work.event(Event::Sealed(Arc::new(Sealed {
             seal,
             digest,

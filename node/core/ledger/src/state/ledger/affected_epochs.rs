@@ -42,30 +42,34 @@ impl Ledger {
     }
 
     /// Searches the components of these assets, by the rules and contracts of all epochs. `None` if that is too much work.
-    fn activity_around(&self, mut found: Vec<Handle>) -> Option<Activity> {
+    fn activity_around(&self, mut to_visit: Vec<Handle>) -> Option<Activity> {
         let mut activity = Activity::default();
         let mut is_member = vec![false; self.assets.records().len()];
         for _ in 0..MOST_PASSES {
-            while let Some(asset) = found.pop() {
+            // Follow the rules, upwards and downwards.
+            while let Some(asset) = to_visit.pop() {
                 if asset == ROOT_HANDLE || std::mem::replace(&mut is_member[asset as usize], true) {
                     continue;
                 }
-                activity
-                    .booked
-                    .extend(self.assets.links(asset).booked().map(|_| asset));
+                if self.assets.links(asset).booked().is_some() {
+                    activity.booked.push(asset);
+                }
                 if activity.booked.len() > MOST_BOOKED {
                     return None;
                 }
+
                 let rules = self.assets.links_within(asset, (0, EPOCHS));
-                found.extend(rules.into_iter().flat_map(|(links, _)| links.upstreams()));
-                found.extend(&self.assets.get(asset).downstream);
+                to_visit.extend(rules.into_iter().flat_map(|(links, _)| links.upstreams()));
+                to_visit.extend(&self.assets.get(asset).downstream);
             }
+
+            // Follow the contracts that lead to further assets.
             for (seen, record) in self.contracts.ppas().enumerate() {
                 if seen == MOST_CONTRACTS {
                     return None;
                 }
                 match record.sides().map(|side| is_member[side as usize]) {
-                    [true, false] | [false, true] => found.extend(record.sides()),
+                    [true, false] | [false, true] => to_visit.extend(record.sides()),
                     [true, true] if record.is_firm() => {
                         record
                             .served_within(0..EPOCHS)
@@ -74,13 +78,15 @@ impl Ledger {
                     _ => {}
                 }
             }
-            if found.is_empty() {
+
+            if to_visit.is_empty() {
                 return Some(activity);
             }
         }
         None
     }
 
+    /// Those of the epochs in which the components have a firm contract or a statement.
     fn active_epochs(&self, activity: &Activity, epochs: EpochSet) -> EpochSet {
         let mut active = EpochSet::default();
         epochs

@@ -17,22 +17,22 @@ use std::sync::Arc;
 impl Ledger {
     /// The contracts' deliveries in an epoch.
     pub(crate) fn allocation_of(&mut self, epoch: Epoch) -> Result<Arc<EpochAllocation>, Refusal> {
-        let known = self
+        let newest = self
             .allocations
             .newest
             .take()
             .filter(|(known, _)| *known == epoch);
-        let mut allocation = match known {
-            Some((_, allocation)) => allocation,
-            None => match self.allocations.prepared.take_if(|(known, _)| *known == epoch) {
-                Some((_, allocation)) => {
-                    // Reset the credit, so that queued entries are applied before the next epoch is prepared.
-                    self.allocations.credit = 0;
-                    Arc::new(allocation)
-                }
-                None => Arc::new(self.work_out(epoch)?),
-            },
+        let mut allocation = if let Some((_, allocation)) = newest {
+            allocation
+        } else if let Some((_, allocation)) = self.allocations.prepared.take_if(|(known, _)| *known == epoch)
+        {
+            // Reset the credit, so that queued entries are applied before the next epoch is prepared.
+            self.allocations.credit = 0;
+            Arc::new(allocation)
+        } else {
+            Arc::new(self.set_up_allocation(epoch)?)
         };
+
         if !allocation.parts.is_current() {
             Arc::make_mut(&mut allocation).parts.refresh();
         }
@@ -44,7 +44,7 @@ impl Ledger {
     fn add_fills(
         &self,
         epoch: Epoch,
-        numbers: &mut AllocationInput,
+        input: &mut AllocationInput,
         allocation: &mut EpochAllocation,
     ) -> Result<Vec<Fill>, Refusal> {
         let mut fills = Vec::new();
@@ -61,7 +61,7 @@ impl Ledger {
                 allocation.members.push(member);
                 *allocation.fills.entry(member) = (fills.len(), sides);
                 fills.push(Fill {
-                    asset: numbers.place(member),
+                    asset: input.place(member),
                     market,
                     energy,
                 });
@@ -71,52 +71,31 @@ impl Ledger {
     }
 
     /// Sets up an epoch's allocation with its values so far. No component is allocated yet.
-    pub(super) fn work_out(&mut self, epoch: Epoch) -> Result<EpochAllocation, Refusal> {
+    pub(super) fn set_up_allocation(&mut self, epoch: Epoch) -> Result<EpochAllocation, Refusal> {
         let valid = |(_, record): &(u32, &contract::Record)| record.served_in(epoch);
         let contracts: Vec<_> = self.contracts.numbered().filter(valid).collect();
         if contracts.is_empty() && self.clearings_in(epoch).next().is_none() {
             return Ok(EpochAllocation::default());
         }
-        let mut numbers = AllocationInput::default();
+
+        let mut input = AllocationInput::default();
         let mut owners = Vec::with_capacity(contracts.len());
         for (number, record) in &contracts {
-            let terms = self.contracts.view(record).terms_in(epoch);
             owners.push((*number, record.owner));
-            let contract = allocation::Contract {
-                owner: numbers.place(record.owner),
-                partner: numbers.place(record.partner),
-                direction: match terms.direction {
-                    Direction::To => allocation::Direction::To,
-                    Direction::From => allocation::Direction::From,
-                },
-                delivery: match terms.delivery {
-                    Delivery::AsAvailable => allocation::Delivery::AsAvailable,
-                    Delivery::Matched => allocation::Delivery::Matched,
-                    Delivery::Firm => allocation::Delivery::Firm,
-                    Delivery::Shared { share: None } => allocation::Delivery::SharedByNeed,
-                    Delivery::Shared { share: Some(share) } => allocation::Delivery::SharedByKey(share),
-                },
-                priority: record.priority_in(epoch),
-                age: u64::from(record.age),
-                load_min: terms.load_min.get(),
-                price: terms.price.get(),
-            };
-            numbers.terms.contracts.push(contract);
-            let here = terms.energy_total.and_then(|_| record.booked.get(epoch));
-            // Ignore the contract's bookings in this epoch, because the allocation is computed from scratch.
-            let cap = cap(terms, 0, record.contract.balanced - here.unwrap_or(0));
-            numbers.values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
+            input.add_contract(record, self.contracts.view(record).terms_in(epoch), epoch);
         }
-        numbers.values.epoch = epoch.get();
+        input.values.epoch = epoch.get();
         let mut allocation = EpochAllocation {
             contracts: owners,
             ..EpochAllocation::default()
         };
-        let fills = self.add_fills(epoch, &mut numbers, &mut allocation)?;
-        let (terms, values, places) = numbers.finish(&self.assets, epoch);
+        let fills = self.add_fills(epoch, &mut input, &mut allocation)?;
+
+        let (terms, values, places) = input.finish(&self.assets, epoch);
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
+            // Later rules allocate like rules 3.
             Rules::Three | Rules::Four | Rules::Five => allocation::Rules::Three,
         };
         let parts = parts
@@ -127,6 +106,7 @@ impl Ledger {
             fault: fault.to_string(),
         })?;
         allocation.places = places;
+
         if let Some(book) = self.book(epoch) {
             book.statements
                 .iter()
@@ -146,6 +126,40 @@ struct AllocationInput {
 }
 
 impl AllocationInput {
+    /// Adds a contract, with the terms of its version that is in force in the epoch.
+    fn add_contract(&mut self, record: &contract::Record, terms: &contract::Terms, epoch: Epoch) {
+        let contract = allocation::Contract {
+            owner: self.place(record.owner),
+            partner: self.place(record.partner),
+            direction: match terms.direction {
+                Direction::To => allocation::Direction::To,
+                Direction::From => allocation::Direction::From,
+            },
+            delivery: match terms.delivery {
+                Delivery::AsAvailable => allocation::Delivery::AsAvailable,
+                Delivery::Matched => allocation::Delivery::Matched,
+                Delivery::Firm => allocation::Delivery::Firm,
+                Delivery::Shared { share: None } => allocation::Delivery::SharedByNeed,
+                Delivery::Shared { share: Some(share) } => allocation::Delivery::SharedByKey(share),
+            },
+            priority: record.priority_in(epoch),
+            age: u64::from(record.age),
+            load_min: terms.load_min.get(),
+            price: terms.price.get(),
+        };
+        self.terms.contracts.push(contract);
+
+        // Ignore the contract's bookings in this epoch, because the allocation is computed from scratch. They
+        // matter only for a lifetime cap.
+        let booked_here_wh = match terms.energy_total {
+            Some(_) => record.booked.get(epoch).unwrap_or(0),
+            None => 0,
+        };
+        let cap_wh = cap(terms, 0, record.contract.balanced - booked_here_wh);
+        self.values.caps.push(i64::try_from(cap_wh).unwrap_or(i64::MAX));
+    }
+
+    /// The column of an asset, which gets the next one if it has none yet.
     fn place(&mut self, asset: Handle) -> u32 {
         if asset == ROOT_HANDLE {
             return ROOT;
@@ -162,6 +176,7 @@ impl AllocationInput {
     /// Adds all assets that are connected to these through upstreams, with or without values, so that the terms don't depend on which
     /// meters have reported.
     fn finish(mut self, assets: &Assets, epoch: Epoch) -> (allocation::Terms, Values, RadixMap<u32>) {
+        // The list grows while it is read, because `place` appends the assets that are new.
         let mut place = 0;
         while let Some(asset) = self.assets.get(place).copied() {
             let upstreams = Rules::Two.upstreams(assets.links_in(asset, epoch));
@@ -175,6 +190,7 @@ impl AllocationInput {
             }
             place += 1;
         }
+
         self.values.made = vec![Flow::default(); self.assets.len()];
         self.values.used = vec![Flow::default(); self.assets.len()];
         (self.terms, self.values, self.places)

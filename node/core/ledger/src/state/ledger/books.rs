@@ -16,6 +16,9 @@ use crate::state::symbols::SymbolTable;
 use std::ops::Bound;
 use std::sync::Arc;
 
+/// The number of an owner's contracts whose ids are compared before an id is looked up.
+const MAX_COMPARED_CONTRACTS: usize = 8;
+
 impl Ledger {
     /// Returns the handle of an asset, creating the asset if it doesn't exist.
     pub(crate) fn named(&mut self, work: &mut ApplyContext, id: &AssetId) -> Handle {
@@ -27,7 +30,7 @@ impl Ledger {
         handle
     }
 
-    /// The book of an epoch, if it is in memory.
+    /// The book of an epoch, if it is in memory or cached.
     pub(crate) fn book(&self, epoch: Epoch) -> Option<&Book> {
         match self.epochs.get(&epoch) {
             Some(book) => Some(book),
@@ -85,6 +88,7 @@ impl Ledger {
         }
         self.assets.booked(stored.from, stored.id.index);
         self.assets.booked(stored.to, stored.id.index);
+
         let book = Arc::make_mut(self.epochs.entry(epoch));
         let assets = self.assets.records();
         let contracts = self.contracts.records();
@@ -118,6 +122,7 @@ impl Ledger {
             let found = near.into_iter().find(|handle| self.assets.id(*handle) == id);
             found.or_else(|| self.assets.handle(id.as_str()))
         };
+
         Some(Stored {
             id: statement.id,
             energy: statement.energy.get(),
@@ -145,10 +150,14 @@ impl Ledger {
     /// The number of a contract that belongs to `owner`.
     pub(crate) fn own_contract(&self, owner: Handle, id: &ContractId) -> Option<u32> {
         // Most owners have few contracts, and comparing their ids is faster than a lookup.
-        let few = self.assets.get(owner).contracts.iter().copied().take(8);
-        let found = few
-            .into_iter()
-            .find(|number| self.contracts.get(*number).contract.terms.id == *id);
+        let mut few = self
+            .assets
+            .get(owner)
+            .contracts
+            .iter()
+            .copied()
+            .take(MAX_COMPARED_CONTRACTS);
+        let found = few.find(|number| self.contracts.get(*number).contract.terms.id == *id);
         found.or_else(|| self.contracts.number(id.as_str()))
     }
 
@@ -169,6 +178,7 @@ impl Ledger {
             .map(move |stored| self.statement_of(epoch, book, &stored))
     }
 
+    /// Whether an asset has statements past its watermark, in an epoch that is in memory.
     pub(crate) fn has_open(&self, asset: Handle, epoch: Epoch) -> bool {
         self.epochs
             .get(&epoch)
@@ -184,11 +194,13 @@ impl Ledger {
     /// The leaves of a block, for a seal of `epoch`.
     pub(crate) fn leaves(&self, index: u64, epoch: Epoch) -> Option<&[Digest]> {
         let block = self.chain.blocks.get(&index)?;
-        if block.seals.is_empty() {
-            Some(&self.archive.cached(epoch)?.blocks.get(&index)?.1)
-        } else {
-            Some(&block.seals)
+        if !block.seals.is_empty() {
+            return Some(&block.seals);
         }
+
+        // The block has dropped its leaves, which are archived with its epochs.
+        let (_, leaves) = self.archive.cached(epoch)?.blocks.get(&index)?;
+        Some(leaves)
     }
 
     /// The archived epochs in which an asset has a journal, ascending.

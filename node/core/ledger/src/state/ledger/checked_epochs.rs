@@ -40,7 +40,9 @@ impl CheckedEpochs {
     /// Reads a cache file; `None` if it is damaged or from another release.
     pub fn from_file(bytes: &[u8]) -> Option<CheckedEpochs> {
         let (content, checksum) = bytes.split_last_chunk::<32>()?;
-        (digest(CHECKSUM, content).0 == *checksum).then_some(())?;
+        if digest(CHECKSUM, content).0 != *checksum {
+            return None;
+        }
         CheckedEpochs::from_bytes(content).ok()
     }
 }
@@ -50,7 +52,11 @@ impl Ledger {
     #[doc(hidden)]
     pub fn checked_epochs(&self) -> Option<CheckedEpochs> {
         let progress = &self.seal_progress;
-        (!progress.unaffected.is_empty() || !progress.checked.is_empty()).then(|| CheckedEpochs {
+        if progress.unaffected.is_empty() && progress.checked.is_empty() {
+            return None;
+        }
+
+        Some(CheckedEpochs {
             cluster: self.cluster,
             state: self.state,
             unaffected: progress.unaffected.clone(),

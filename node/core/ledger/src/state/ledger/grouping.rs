@@ -153,7 +153,9 @@ impl Ledger {
 
         let waiting = self.waiting();
         let correctable = self.windows_awaiting_corrections(&waiting, policy);
-        let mut held = (waiting.iter()).fold(MemoryUsage::default(), |sum, one| sum.plus(one.size));
+        let mut held = waiting
+            .iter()
+            .fold(MemoryUsage::default(), |sum, one| sum.plus(one.size));
         held.seals += self.expected_seals();
 
         let mut due = Vec::new();
@@ -231,15 +233,21 @@ impl Ledger {
     /// Whether more of a window is likely to become evictable soon. History that is imported is old from the start, so age alone
     /// would archive its epochs one by one.
     fn is_being_sealed(&self, window: &[Waiting], mut epochs: std::ops::Range<u64>) -> bool {
-        let newest = window.iter().map(|waiting| waiting.newest_block).max();
+        let newest_block = window.iter().map(|waiting| waiting.newest_block).max();
+        if newest_block > self.chain.certified {
+            return true;
+        }
+        if newest_block != self.head_index() {
+            return false;
+        }
+
+        // The window was the last to get a block, so more may follow unless all its epochs are done.
         let has_seals = |epoch: Epoch| {
             self.archive.contains(epoch) || self.epochs.get(&epoch).is_some_and(|book| book.newest_block > 0)
         };
-        let mut complete = || {
-            window.iter().all(|waiting| waiting.evictable)
-                && epochs.all(|epoch| Epoch::new(epoch).is_ok_and(has_seals))
-        };
-        newest > self.chain.certified || (newest == self.head_index() && !complete())
+        let is_complete = window.iter().all(|waiting| waiting.evictable)
+            && epochs.all(|epoch| Epoch::new(epoch).is_ok_and(has_seals));
+        !is_complete
     }
 
     fn waiting(&self) -> Vec<Waiting> {
@@ -327,6 +335,7 @@ impl Ledger {
         if !self.is_next_group(epochs) || parts.len() != epochs.len() {
             return false;
         }
+
         let groups = &mut self.archive.groups;
         groups.planned.pop_front();
         groups.files.push(files);
