@@ -41,7 +41,7 @@ impl Ledger {
             | Action::SetMeritOrderFrom { .. } => {
                 self.terms_consent(author, action, std::slice::from_ref(action))
             }
-            // One side signed the proposal, and the role check has shown that the author is the other.
+            // No side is missing: the author operates the one that got the offer or, without an offer, both.
             Action::ConfirmContract { contract, terms } => {
                 let (terms, valid_from) = self.check_confirmation(contract, terms)?;
                 Consent {

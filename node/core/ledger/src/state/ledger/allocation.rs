@@ -95,7 +95,6 @@ impl Ledger {
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            // Later rules allocate like rules 3.
             Rules::Three | Rules::Four | Rules::Five => allocation::Rules::Three,
         };
         let parts = parts
