@@ -13,6 +13,7 @@ use crate::stored::Stored;
 pub(crate) struct Due {
     pub(crate) bought: i64,
     pub(crate) sold: i64,
+    /// The net amount for the traded energy.
     pub(crate) energy: i64,
     pub(crate) fees: i64,
     pub(crate) vat: i64,
@@ -21,7 +22,7 @@ pub(crate) struct Due {
 impl Due {
     /// Combines each figure with the other's.
     pub(crate) fn combine(self, other: Self, operation: fn(i64, i64) -> Option<i64>) -> Result<Self, Error> {
-        let combine = |a, b| operation(a, b).ok_or(Error::TooLarge);
+        let combine = |own, other| operation(own, other).ok_or(Error::TooLarge);
         Ok(Self {
             bought: combine(self.bought, other.bought)?,
             sold: combine(self.sold, other.sold)?,
@@ -53,6 +54,7 @@ impl Billed {
                 "billing runs must be added once each, oldest first".to_owned(),
             ));
         }
+
         for (member, months) in &changes.members {
             let own = self.members.entry(member.clone()).or_default();
             for (month, change) in months {
@@ -60,6 +62,7 @@ impl Billed {
                 *due = due.combine(*change, i64::checked_add)?;
             }
         }
+
         self.currency.clone_from(&changes.currency);
         self.last_month = changes.last_month;
         Ok(())

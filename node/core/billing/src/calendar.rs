@@ -16,12 +16,13 @@ pub type Span = Range<u64>;
 pub const ALWAYS: Span = 0..u64::MAX;
 
 const EPOCH_SECONDS: i64 = 900;
+const EPOCHS_PER_DAY: u64 = 96;
 /// In the year 8985; calendars end soon after.
 pub(crate) const LAST_EPOCH: u64 = 246_000_000;
 
 /// Returns the epochs that two spans have in common, if any.
-pub(crate) fn overlap(a: &Span, b: &Span) -> Option<Span> {
-    Some(a.start.max(b.start)..a.end.min(b.end)).filter(|span| !span.is_empty())
+pub(crate) fn overlap(one: &Span, other: &Span) -> Option<Span> {
+    Some(one.start.max(other.start)..one.end.min(other.end)).filter(|span| !span.is_empty())
 }
 
 /// A calendar month, written as `2026-11`.
@@ -101,6 +102,7 @@ impl From<Month> for String {
 /// A time zone as its offsets. The default is UTC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Calendar {
+    /// The first epoch of each offset, ascending, and its seconds east of UTC.
     offsets: Vec<(u64, i32)>,
 }
 
@@ -134,8 +136,8 @@ impl Calendar {
     }
 
     fn offset(&self, epoch: u64) -> i32 {
-        let passed = self.offsets.partition_point(|(first, _)| *first <= epoch);
-        self.offsets[..passed].last().map_or(0, |(_, offset)| *offset)
+        let begun = self.offsets.partition_point(|(first, _)| *first <= epoch);
+        self.offsets[..begun].last().map_or(0, |(_, offset)| *offset)
     }
 
     /// Returns the local time at which an epoch begins.
@@ -158,7 +160,8 @@ impl Calendar {
     pub fn begins(&self, day: Date) -> u64 {
         let in_utc = day.duration_since(date(1970, 1, 1)).as_secs() / EPOCH_SECONDS;
         let in_utc = u64::try_from(in_utc).unwrap_or(0);
-        (in_utc.saturating_sub(96)..=in_utc + 96)
+        // A valid offset is less than a day.
+        (in_utc.saturating_sub(EPOCHS_PER_DAY)..=in_utc + EPOCHS_PER_DAY)
             .find(|epoch| self.date(*epoch) >= day)
             .unwrap_or(in_utc)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::calendar::overlap;
 use crate::invoice::{Entry, Item};
-use crate::terms::{Meter, Terms};
+use crate::terms::{Member, Meter, Terms};
 
 /// Returns the changes that lead from the `billed` lines to those that are `due`. Nothing is rounded, so a reversal is exact.
 pub(crate) fn difference(billed: Vec<Entry>, due: Vec<Entry>) -> Vec<Entry> {
@@ -14,9 +14,12 @@ pub(crate) fn difference(billed: Vec<Entry>, due: Vec<Entry>) -> Vec<Entry> {
         }
         entry
     });
+
     let mut sums = BTreeMap::<_, Entry>::new();
     for mut entry in reversed.chain(due) {
         let line = &mut entry.line;
+
+        // A mean price changes with the energy, so it must not keep a line from meeting its reversal.
         if line.is_mean_price {
             line.price = 0;
         }
@@ -39,6 +42,7 @@ pub(crate) fn difference(billed: Vec<Entry>, due: Vec<Entry>) -> Vec<Entry> {
         }
         sums.insert(key, entry);
     }
+
     let (mut changes, unchanged): (Vec<_>, Vec<_>) = sums
         .into_values()
         .partition(|entry| entry.line.energy != 0 || entry.line.amount != 0);
@@ -58,22 +62,25 @@ pub(crate) fn was_another_tenants(id: &str, billed: &[Meter], terms: &Terms) -> 
     // A later start or an earlier end of the whole community is no change of tenant.
     let end = terms.members.iter().map(|member| member.span.end).max();
     let period = terms.start..end.unwrap_or_default();
-    billed.iter().any(|billed| {
-        terms
-            .members
-            .iter()
-            .any(|member| match overlap(&member.span, &billed.span) {
-                kept if member.id == id => {
-                    kept.and_then(|kept| overlap(&kept, &period)) != overlap(&billed.span, &period)
-                }
-                Some(span) => (member.meters.iter())
-                    .any(|meter| meter.id == billed.id && overlap(&meter.span, &span).is_some()),
-                None => false,
-            })
-    })
+
+    let has_moved = |billed: &Meter, member: &Member| {
+        let common = overlap(&member.span, &billed.span);
+        if member.id == id {
+            // The membership no longer includes all of the billed time.
+            return common.and_then(|kept| overlap(&kept, &period)) != overlap(&billed.span, &period);
+        }
+
+        // Another member now has the meter for some of that time.
+        let Some(common) = common else { return false };
+        let mut meters = member.meters.iter();
+        meters.any(|meter| meter.id == billed.id && overlap(&meter.span, &common).is_some())
+    };
+    billed
+        .iter()
+        .any(|billed| terms.members.iter().any(|member| has_moved(billed, member)))
 }
 
-/// Removes the energy and the price from a correction.
+/// Removes the energy and the price from a correction, where they would reveal another tenant's consumption.
 pub(crate) fn withhold(entry: &mut Entry) {
     if entry.line.item != Item::MonthlyFee {
         entry.line.energy = 0;
@@ -86,7 +93,6 @@ pub(crate) fn withhold(entry: &mut Entry) {
 mod tests {
     use super::*;
     use crate::calendar::{Calendar, Span};
-    use crate::terms::Member;
 
     #[test]
     fn only_a_members_own_dates_suggest_another_tenant() {

@@ -224,7 +224,7 @@ pub struct Line {
 }
 
 impl Line {
-    /// VAT is stated for each rate, and separately for sales.
+    /// Whether it is a sale, and its VAT rate. VAT is stated for each rate, and separately for sales.
     pub fn vat_group(&self) -> (bool, i64) {
         (self.item.is_sale(), self.vat_rate)
     }

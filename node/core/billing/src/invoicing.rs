@@ -92,9 +92,11 @@ impl Invoicing {
         let changes: Vec<_> = later
             .filter_map(|run| Some((run, run.change(member, month)?)))
             .collect();
+        // Version 1 always had two decimals.
         if self.decimals != 2 || changes.last().is_none_or(|(run, _)| run.prefix.is_some()) {
             return Ok(());
         }
+
         let excess =
             |of: fn(&Entry) -> i64| original.iter().map(of).sum::<i64>() - billed.iter().map(of).sum::<i64>();
         let mut net = excess(|entry| entry.line.amount);
@@ -103,6 +105,7 @@ impl Invoicing {
             net += round(i128::from(change.energy) + i128::from(change.fees), 2)?;
             vat += round(change.vat.into(), 2)?;
         }
+
         if let Some(entry) = billed
             .iter_mut()
             .max_by_key(|entry| (entry.vat.abs(), entry.line.amount.abs()))

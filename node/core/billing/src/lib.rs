@@ -2,6 +2,11 @@
 //!
 //! A [`Run`] bills each member what is due to date less what was [`Billed`] to date, and gives it an [`Invoice`] with a [`Proof`].
 //! `docs/guides/invoices.md` has the rules. Studies use the same arithmetic, in [`money`].
+//! [`Proof::verify`] says what a member can check offline.
+//!
+//! ```text
+//! statements ─ layout::Reader ─ Quantities ─ QuarterHour ─ MonthRun ─ Run ─ Invoice, Proof
+//! ```
 //!
 //! Energy is in watt-hours and prices are in millionths of the currency per kWh. Amounts are in millionths too, except on invoices,
 //! where they are in its minor unit, such as cents. A positive amount is one that the member pays.

@@ -60,18 +60,19 @@ pub fn part_of(amount: i64, part: i64, whole: i64) -> i64 {
 /// Divides an amount by weights whose sum is positive. Each part is the difference of two running totals, so they add up exactly.
 pub fn split(amount: i64, weights: &[i64]) -> impl Iterator<Item = i64> {
     let whole: i64 = weights.iter().sum();
-    let mut passed = 0;
-    let mut given = 0;
+    let mut weight_so_far = 0;
+    let mut amount_so_far = 0;
     weights.iter().map(move |weight| {
-        passed += weight;
-        let part = part_of(amount, passed, whole) - given;
-        given += part;
+        weight_so_far += weight;
+        let part = part_of(amount, weight_so_far, whole) - amount_so_far;
+        amount_so_far += part;
         part
     })
 }
 
 /// Returns the part of a monthly fee that falls on one of the epochs of a `day`. The parts of a month add up to the fee.
 pub fn part_of_month(fee: i64, date: Date, day: &Range<u64>, epoch: u64) -> i64 {
+    // As in `split`, a part is the difference of two running totals: first of days, then of the day's epochs.
     let part = |amount: i128, index: i128, count: i128| amount * (index + 1) / count - amount * index / count;
     let daily = part(
         fee.into(),
@@ -139,8 +140,8 @@ impl PriceRule {
             Self::SupplyDemand if offered >= needed || buy <= sell || sell <= 0 => sell,
             Self::SupplyDemand => {
                 let [offered, needed, buy, sell] = [offered, needed, buy, sell].map(i128::from);
-                let slope = (buy - sell) * offered + sell * needed;
-                i64::try_from(sell * buy * needed / slope).unwrap_or(i64::MAX)
+                let divisor = (buy - sell) * offered + sell * needed;
+                i64::try_from(sell * buy * needed / divisor).unwrap_or(i64::MAX)
             }
         }
     }

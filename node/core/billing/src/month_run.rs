@@ -13,6 +13,7 @@ use crate::schedule::SeriesSet;
 use crate::stored;
 use crate::terms::{Meter, Terms};
 
+/// The charges of one line so far. Amounts are in millionths of the currency.
 #[derive(Clone, Debug, Default)]
 struct LineSum {
     /// From the first charge to the last.
@@ -44,6 +45,7 @@ impl MemberMonth {
         let item = charge.key.item;
         let energy = charge.energy;
         let amount = charge.net;
+
         let line = self.lines.entry(charge.key).or_default();
         if line.epochs.is_empty() {
             line.epochs.start = epoch;
@@ -52,6 +54,7 @@ impl MemberMonth {
         line.energy += energy;
         line.net += i128::from(amount);
         line.vat += i128::from(charge.vat);
+
         if let Some(trade) = self.row.trades.iter_mut().find(|trade| trade.item == item) {
             trade.energy += energy;
             trade.amount = trade.amount.checked_add(amount).ok_or(Error::TooLarge)?;
@@ -66,9 +69,9 @@ impl MemberMonth {
         if invoice.days.is_empty() {
             invoice.first_epoch = epoch;
         }
-        match invoice.days.last_mut().filter(|day| day.date == date) {
-            Some(day) => day.energy += energy,
-            None => invoice.days.push(Day {
+        match invoice.days.last_mut() {
+            Some(day) if day.date == date => day.energy += energy,
+            _ => invoice.days.push(Day {
                 date: date.to_owned(),
                 energy,
             }),
@@ -76,6 +79,7 @@ impl MemberMonth {
         invoice.energy += energy;
     }
 
+    /// Returns what the member owes for the month, before rounding.
     pub(crate) fn due(&self) -> Result<Due, Error> {
         let mut energy = 0;
         let mut fees = 0;
@@ -87,6 +91,7 @@ impl MemberMonth {
             }
             vat += sum.vat;
         }
+
         let narrow = |amount: i128| i64::try_from(amount).map_err(|_| Error::TooLarge);
         Ok(Due {
             bought: self.invoice.energy.from_community,
@@ -125,6 +130,8 @@ impl MemberMonth {
                 vat_rate: key.vat_rate,
                 amount,
             };
+
+            // A line's VAT is the growth of its group's rounded VAT, so the lines add up to that.
             let base = bases.entry(line.vat_group()).or_default();
             let vat = scale(*base + amount, key.vat_rate) - scale(*base, key.vat_rate);
             *base += amount;
@@ -153,6 +160,7 @@ impl MemberMonth {
                 *bases.entry(line.vat_group()).or_default() += line.amount;
             }
         }
+
         for ((_, rate), base) in bases {
             self.invoice.vat.push(Vat {
                 rate,
@@ -165,8 +173,15 @@ impl MemberMonth {
     }
 }
 
+/// A day and the one before it, as an invoice writes them.
+#[derive(Debug, Default)]
+struct Dates {
+    yesterday: String,
+    today: String,
+}
+
 /// Counts a quarter-hour of `today`, in the meter's last gap if that is adjacent.
-fn note_gap(gaps: &mut Vec<Gap>, meter: &str, [yesterday, today]: &[String; 2]) {
+fn note_gap(gaps: &mut Vec<Gap>, meter: &str, Dates { yesterday, today }: &Dates) {
     let last = gaps.iter_mut().rfind(|gap| gap.meter == meter);
     match last.filter(|gap| gap.last_day == *today || gap.last_day == *yesterday) {
         Some(gap) => {
@@ -192,8 +207,8 @@ pub struct MonthRun {
     remaining: Span,
     /// The epochs of the current day.
     day: Span,
-    /// The previous day and the current one.
-    dates: [String; 2],
+    dates: Dates,
+    /// Only the run's own month has its quarter-hours in the proofs.
     keeps_rows: bool,
 }
 
@@ -221,7 +236,7 @@ impl MonthRun {
             members: members.collect(),
             remaining: epochs,
             day: Span::default(),
-            dates: Default::default(),
+            dates: Dates::default(),
             terms,
             series,
             keeps_rows,
@@ -249,11 +264,16 @@ impl MonthRun {
             for epoch in overlap(span, &added).unwrap_or_default() {
                 let dates = dates.entry(epoch).or_insert_with(|| {
                     let today = self.terms.calendar.date(epoch);
-                    [today.yesterday().unwrap_or(today), today].map(|date| date.to_string())
+                    Dates {
+                        yesterday: today.yesterday().unwrap_or(today).to_string(),
+                        today: today.to_string(),
+                    }
                 });
                 note_gap(list, &self.terms.members[*member].meters[*meter].id, dates);
             }
         }
+
+        // One meter's gap can change everybody's share, so it marks all who were members at the time.
         for (own, member) in self.members.iter_mut().zip(&self.terms.members) {
             let is_affected = !member.span.is_empty() && dates.range(member.span.clone()).next().is_some();
             own.invoice.has_estimates |= is_affected && are_estimates;
@@ -275,37 +295,29 @@ impl MonthRun {
                 self.month
             )));
         }
-        let calendar = &self.terms.calendar;
-        let time = calendar.time(epoch);
-        if !self.day.contains(&epoch) {
-            let date = time.date();
-            self.day = calendar.begins(date)..calendar.begins(date.tomorrow().unwrap_or(date));
-            self.dates = [std::mem::take(&mut self.dates[1]), date.to_string()];
-        }
-        let moment = Moment {
-            epoch,
-            time,
-            day: self.day.clone(),
-        };
+
+        let moment = self.enter(epoch);
         let priced = QuarterHour::new(&self.terms, &self.series, &moment, quantities)?;
         for charge in &priced.charges {
             self.members[charge.member].charge(epoch, charge)?;
         }
         for (index, (member, metered)) in self.members.iter_mut().zip(&quantities.members).enumerate() {
-            let Some((energy, saving)) = priced.outcome(index) else {
+            let Some(outcome) = priced.outcome(index) else {
                 continue;
             };
-            member.add_energy(epoch, &self.dates[1], energy);
-            member.saving += saving;
+            member.add_energy(epoch, &self.dates.today, outcome.energy);
+            member.saving += outcome.saving_micro;
             member.netted += (metered.produced - metered.fed_in).max(0);
             member.invoice.is_incomplete |= !quantities.missing.is_empty();
             member.invoice.has_estimates |= !quantities.estimated.is_empty();
+
             if self.keeps_rows {
                 member.row.drawn = metered.drawn - metered.fed_in;
                 stored::append(&member.row, &mut member.rows);
             }
             member.row.trades.clear();
         }
+
         for &(member, meter) in &quantities.missing {
             let meter = &self.terms.members[member].meters[meter].id;
             note_gap(&mut self.members[member].invoice.missing, meter, &self.dates);
@@ -316,5 +328,21 @@ impl MonthRun {
         }
         self.remaining.start += 1;
         Ok(())
+    }
+
+    /// Returns an epoch's local time, and moves on to its day if that is a new one.
+    fn enter(&mut self, epoch: u64) -> Moment {
+        let calendar = &self.terms.calendar;
+        let time = calendar.time(epoch);
+        if !self.day.contains(&epoch) {
+            let date = time.date();
+            self.day = calendar.begins(date)..calendar.begins(date.tomorrow().unwrap_or(date));
+            self.dates.yesterday = std::mem::replace(&mut self.dates.today, date.to_string());
+        }
+        Moment {
+            epoch,
+            time,
+            day: self.day.clone(),
+        }
     }
 }

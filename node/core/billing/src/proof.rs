@@ -109,6 +109,7 @@ impl Certificate {
         self.header.is_none()
     }
 
+    /// Checks that a quorum of voters that can be traced to the genesis signed this run, and returns them.
     fn verify(&self, head: &Head, genesis: &Genesis) -> Result<BTreeSet<NodeId>, Error> {
         let Some(header) = &self.header else {
             return Err(invalid("the invoice is a draft, which nobody has signed"));
@@ -120,29 +121,20 @@ impl Certificate {
                 genesis.cluster()
             )));
         }
-        let community = AssetId::try_from(head.community.as_str())
-            .ok()
-            .filter(|_| header.root == head.digest());
-        let community = community.ok_or_else(|| invalid("the signatures are of another billing run"))?;
+
+        let community = match AssetId::try_from(head.community.as_str()) {
+            Ok(community) if header.root == head.digest() => community,
+            _ => return Err(invalid("the signatures are of another billing run")),
+        };
         let signed = header.signed_bytes(head.cluster, &community);
-        if let Some((key, _)) = self
-            .signatures
-            .iter()
-            .find(|(key, signature)| !key.verify(&signed, signature))
-        {
-            return Err(Error::Proof(format!("the signature of {key} is invalid")));
+        for (key, signature) in &self.signatures {
+            if !key.verify(&signed, signature) {
+                return Err(Error::Proof(format!("the signature of {key} is invalid")));
+            }
         }
-        let links = base64url_decode(&self.links).and_then(|bytes| Canonical::from_bytes(&bytes).ok());
-        let (endorsements, recoveries) =
-            links.ok_or_else(|| invalid("the certificate's `links` are damaged"))?;
-        let trust = Trust::of(
-            genesis,
-            &Links {
-                endorsements,
-                recoveries,
-            },
-        )
-        .map_err(|error| Error::Proof(error.to_string()))?;
+
+        let trust =
+            Trust::of(genesis, &self.decode_links()?).map_err(|error| Error::Proof(error.to_string()))?;
         let signers: BTreeSet<PublicKey> = self.signatures.keys().copied().collect();
         if !trust.certifies(&signers) {
             return Err(invalid(
@@ -150,6 +142,16 @@ impl Certificate {
             ));
         }
         Ok(signers.iter().filter_map(|key| trust.node_of(key)).collect())
+    }
+
+    fn decode_links(&self) -> Result<Links, Error> {
+        let links = base64url_decode(&self.links).and_then(|bytes| Canonical::from_bytes(&bytes).ok());
+        let (endorsements, recoveries) =
+            links.ok_or_else(|| invalid("the certificate's `links` are damaged"))?;
+        Ok(Links {
+            endorsements,
+            recoveries,
+        })
     }
 }
 
@@ -182,6 +184,7 @@ fn damaged_rows() -> Error {
     invalid("the proof's `quarter_hours` are damaged")
 }
 
+/// An invoice's leaf in the Merkle tree of its run. `rows` are its encoded quarter-hours.
 pub(crate) fn leaf(salt: Digest, invoice: &Invoice, rows: &[u8]) -> Digest {
     digest(
         "invoice-leaf",
@@ -204,6 +207,9 @@ impl Proof {
     }
 
     /// Checks that a quorum has signed this invoice, and that it adds up. Returns the nodes that signed.
+    ///
+    /// The energy and the amount of each quarter-hour rest on those signatures alone. Checking how the energy
+    /// was divided needs all members' values, so only an audit does that.
     pub fn verify(&self, genesis: &Genesis) -> Result<BTreeSet<NodeId>, Error> {
         let expected = format_of(&self.invoice);
         if self.format != expected {
@@ -212,16 +218,15 @@ impl Proof {
                 self.format
             )));
         }
+
         let rows = base64url_decode(&self.quarter_hours).ok_or_else(damaged_rows)?;
-        if self
-            .path
-            .root(&leaf(self.salt, &self.invoice, &rows), self.head.count)
-            != Some(self.head.root)
-        {
+        let leaf = leaf(self.salt, &self.invoice, &rows);
+        if self.path.root(&leaf, self.head.count) != Some(self.head.root) {
             return Err(invalid(
                 "the invoice or its quarter-hours differ from those of the billing run",
             ));
         }
+
         let signers = self.certificate.verify(&self.head, genesis)?;
         if adds_up(&self.invoice, &self.rows()?) {
             Ok(signers)
@@ -235,43 +240,67 @@ impl Proof {
 
 /// Whether the quarter-hours give the invoice's energy and lines, and the lines its total.
 fn adds_up(invoice: &Invoice, rows: &[Row]) -> bool {
-    // By item: the lines' energy and amount less the rows', and how much of that rounding explains.
-    let mut differences = BTreeMap::<Item, [i128; 3]>::new();
-    for line in invoice.lines.iter().filter(|line| line.item != Item::MonthlyFee) {
-        let [energy, amount, tolerance] = differences.entry(line.item).or_default();
-        *energy += i128::from(line.energy);
-        *amount += i128::from(line.amount) * minor_unit(invoice.decimals());
-        *tolerance += minor_unit(invoice.decimals()) / 2;
-    }
-    let mut sums = [0_i128; 4];
+    energy_adds_up(invoice, rows)
+        && lines_add_up(invoice, rows)
+        && invoice.itemised() + i128::from(invoice.rounding) == i128::from(invoice.total)
+}
+
+fn energy_adds_up(invoice: &Invoice, rows: &[Row]) -> bool {
+    let mut from_community = 0;
+    let mut from_grid = 0;
+    let mut to_community = 0;
+    let mut to_grid = 0;
     for row in rows {
         let mut bought = 0_i128;
         let mut sold = 0_i128;
         for trade in &row.trades {
-            let [energy, amount, _] = differences.entry(trade.item).or_default();
-            *energy -= i128::from(trade.energy);
-            *amount -= i128::from(trade.amount);
             match trade.item {
                 Item::SharedBought | Item::AgreementBought => bought += i128::from(trade.energy),
                 Item::SharedSold | Item::AgreementSold => sold += i128::from(trade.energy),
                 _ => {}
             }
         }
-        let rest = i128::from(row.drawn) - bought + sold;
-        for (sum, part) in sums.iter_mut().zip([bought, rest.max(0), sold, (-rest).max(0)]) {
-            *sum += part;
-        }
+
+        let grid_draw = i128::from(row.drawn) - bought + sold;
+        from_community += bought;
+        from_grid += grid_draw.max(0);
+        to_community += sold;
+        to_grid += (-grid_draw).max(0);
     }
+
     let stated = invoice.energy;
-    sums == [
-        stated.from_community,
-        stated.from_grid,
-        stated.to_community,
-        stated.to_grid,
-    ]
-    .map(i128::from)
-        && differences
-            .values()
-            .all(|[energy, amount, tolerance]| *energy == 0 && amount.abs() <= *tolerance)
-        && invoice.itemised() + i128::from(invoice.rounding) == i128::from(invoice.total)
+    from_community == i128::from(stated.from_community)
+        && from_grid == i128::from(stated.from_grid)
+        && to_community == i128::from(stated.to_community)
+        && to_grid == i128::from(stated.to_grid)
+}
+
+/// By how much the lines of one item exceed its quarter-hours. Amounts are in millionths of the currency.
+#[derive(Default)]
+struct Excess {
+    energy_wh: i128,
+    amount_micro: i128,
+    /// What the rounding of the lines can explain: half a minor unit for each.
+    tolerance_micro: i128,
+}
+
+/// The fee is left out, because the quarter-hours don't have it.
+fn lines_add_up(invoice: &Invoice, rows: &[Row]) -> bool {
+    let minor_unit = minor_unit(invoice.decimals());
+    let mut by_item = BTreeMap::<Item, Excess>::new();
+    for line in invoice.lines.iter().filter(|line| line.item != Item::MonthlyFee) {
+        let excess = by_item.entry(line.item).or_default();
+        excess.energy_wh += i128::from(line.energy);
+        excess.amount_micro += i128::from(line.amount) * minor_unit;
+        excess.tolerance_micro += minor_unit / 2;
+    }
+    for trade in rows.iter().flat_map(|row| &row.trades) {
+        let excess = by_item.entry(trade.item).or_default();
+        excess.energy_wh -= i128::from(trade.energy);
+        excess.amount_micro -= i128::from(trade.amount);
+    }
+
+    by_item
+        .values()
+        .all(|excess| excess.energy_wh == 0 && excess.amount_micro.abs() <= excess.tolerance_micro)
 }

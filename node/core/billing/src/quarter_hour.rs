@@ -1,14 +1,16 @@
 //! Prices one quarter-hour: first the agreements, then sharing, then the fees.
+//!
+//! The rules are in docs/guides/invoices.md, "What is billed".
 
 use allocation::apportion;
 
 use crate::calendar::Moment;
 use crate::error::Error;
 use crate::invoice::{Energy, Item};
-use crate::money::{Position, Prices, WHOLE, cost, part_of_month, scale, split};
+use crate::money::{Position, PriceRule, Prices, WHOLE, cost, part_of_month, scale, split};
 use crate::quantities::Quantities;
 use crate::schedule::{Rate, Schedule, SeriesSet};
-use crate::terms::{Agreement, MAX_PRICE, Tariff, Terms};
+use crate::terms::{Agreement, Difference, MAX_PRICE, Tariff, Terms};
 
 /// The most watt-hours of one member in a quarter-hour: 17 GW.
 const MAX_ENERGY: i64 = 1 << 32;
@@ -34,7 +36,7 @@ impl LineKey {
     }
 }
 
-/// What a member owes for one item.
+/// What a member owes for one item, in watt-hours and millionths of the currency.
 pub(crate) struct Charge {
     pub(crate) member: usize,
     pub(crate) key: LineKey,
@@ -53,7 +55,49 @@ struct Rates {
     seller_vat: i64,
     monthly_fee: i64,
     /// The quarter-hour's part of the fee, without and with VAT.
-    fee_parts: [i64; 2],
+    net_fee: i64,
+    gross_fee: i64,
+}
+
+/// What a schedule gives in this quarter-hour.
+#[derive(Clone, Copy)]
+struct Price {
+    value: i64,
+    is_fixed: bool,
+}
+
+impl Price {
+    /// The price of its line. A price that varies has a single line, which shows the mean.
+    fn of_line(self) -> Option<i64> {
+        self.is_fixed.then_some(self.value)
+    }
+}
+
+/// How shared energy is priced in this quarter-hour.
+#[derive(Clone, Copy)]
+enum Pricing {
+    Agreed(Price),
+    Rule(PriceRule),
+}
+
+/// The members' energy that takes part in sharing.
+#[derive(Default)]
+struct Pool {
+    /// The members with energy left after their agreements, and how much each of them has.
+    sellers: Vec<usize>,
+    offers_wh: Vec<i64>,
+    /// The members' surplus and need before any agreement, which price rules go by.
+    supply_wh: i64,
+    demand_wh: i64,
+    /// What the buyers received.
+    shared_wh: i64,
+}
+
+/// A member's result of a quarter-hour.
+pub(crate) struct Outcome {
+    pub(crate) energy: Energy,
+    /// How much more it would have paid with its supplier alone, in millionths of the currency.
+    pub(crate) saving_micro: i128,
 }
 
 /// A quarter-hour with its charges.
@@ -86,29 +130,28 @@ impl<'a> QuarterHour<'a> {
             charges: Vec::with_capacity(2 * terms.members.len()),
         };
         this.check()?;
+
         for member in &terms.members {
             if member.span.contains(&moment.epoch) && this.tariffs[member.tariff].is_none() {
                 this.tariffs[member.tariff] = Some(this.resolve(&terms.tariffs[member.tariff])?);
             }
         }
+
         for (agreement, delivered) in terms.agreements.iter().zip(&quantities.agreements) {
-            this.agreement(agreement, *delivered)?;
+            this.charge_agreement(agreement, *delivered)?;
         }
-        this.sharing()?;
-        this.fees();
-        if this
-            .positions
-            .iter()
-            .all(|position| position.bought.max(position.sold) <= MAX_ENERGY)
-        {
-            Ok(this)
-        } else {
-            Err(Error::TooLarge)
+        this.charge_sharing()?;
+        this.charge_fees();
+
+        let is_too_large = |position: &Position| position.bought.max(position.sold) > MAX_ENERGY;
+        if this.positions.iter().any(is_too_large) {
+            return Err(Error::TooLarge);
         }
+        Ok(this)
     }
 
-    /// Returns a member's energy and saving, or `None` outside its membership.
-    pub(crate) fn outcome(&self, member: usize) -> Option<(Energy, i128)> {
+    /// Returns `None` outside its membership.
+    pub(crate) fn outcome(&self, member: usize) -> Option<Outcome> {
         let prices = self.rates(member)?.prices;
         let position = &self.positions[member];
         let metered = &self.quantities.members[member];
@@ -120,10 +163,11 @@ impl<'a> QuarterHour<'a> {
             to_community: position.sold,
             to_grid,
         };
-        Some((
+        let cost_alone = Position::default().total(need, &prices);
+        Some(Outcome {
             energy,
-            Position::default().total(need, &prices) - position.total(need, &prices),
-        ))
+            saving_micro: cost_alone - position.total(need, &prices),
+        })
     }
 
     fn mismatch(&self, reason: String) -> Error {
@@ -137,6 +181,7 @@ impl<'a> QuarterHour<'a> {
         self.mismatch(format!("{reason}; apply the community's file again"))
     }
 
+    /// Checks that the quantities are those of these terms, and small enough for the arithmetic.
     fn check(&self) -> Result<(), Error> {
         let Quantities {
             members,
@@ -156,6 +201,7 @@ impl<'a> QuarterHour<'a> {
         {
             return Err(self.mismatch("they are of other members, meters or agreements".to_owned()));
         }
+
         let in_range = |id: &str, energy: i64| match energy {
             0..=MAX_ENERGY => Ok(()),
             _ => Err(self.mismatch(format!(
@@ -167,8 +213,10 @@ impl<'a> QuarterHour<'a> {
                 in_range(&member.id, energy)?;
             }
         }
-        (self.terms.agreements.iter().zip(agreements))
-            .try_for_each(|(agreement, energy)| in_range(&agreement.id, *energy))
+        for (agreement, energy) in self.terms.agreements.iter().zip(agreements) {
+            in_range(&agreement.id, *energy)?;
+        }
+        Ok(())
     }
 
     fn missing_price(&self, what: String) -> Error {
@@ -196,17 +244,23 @@ impl<'a> QuarterHour<'a> {
         }
     }
 
-    /// Returns a price, and whether it is fixed.
-    fn price(&self, schedule: &Schedule, what: &str) -> Result<(i64, bool), Error> {
+    /// `what` names the schedule in an error.
+    fn price(&self, schedule: &Schedule, what: &str) -> Result<Price, Error> {
         match schedule.at(self.moment) {
-            Some(Rate::Fixed(price)) => Ok((*price, true)),
-            Some(Rate::Series { name, times, plus }) => Ok((self.series_price(name, *times, *plus)?, false)),
+            Some(Rate::Fixed(price)) => Ok(Price {
+                value: *price,
+                is_fixed: true,
+            }),
+            Some(Rate::Series { name, times, plus }) => Ok(Price {
+                value: self.series_price(name, *times, *plus)?,
+                is_fixed: false,
+            }),
             Some(Rate::Rule(_)) | None => Err(self.missing_price(what.to_owned())),
         }
     }
 
     fn resolve(&self, tariff: &Tariff) -> Result<Rates, Error> {
-        let value = |schedule: &Schedule| self.price(schedule, "a tariff").map(|(value, _)| value);
+        let value = |schedule: &Schedule| self.price(schedule, "a tariff").map(|price| price.value);
         let within = match tariff.grid_community.at(self.moment) {
             Some(_) => &tariff.grid_community,
             None => &tariff.grid,
@@ -219,27 +273,33 @@ impl<'a> QuarterHour<'a> {
         ];
         let supplier_vat = value(&tariff.vat)?;
         let monthly_fee = value(&tariff.monthly_fee)?;
+
         let rate_or = |schedule: &Schedule, default| match schedule.at(self.moment) {
             Some(Rate::Fixed(rate)) => *rate,
             _ => default,
         };
         let vat_rate = rate_or(&tariff.vat_community, supplier_vat);
         let Moment { epoch, time, day } = self.moment;
+        let part_of_fee = |fee| part_of_month(fee, time.date(), day, *epoch);
+
         Ok(Rates {
             prices: Prices::new(net, WHOLE + supplier_vat),
             supplier_vat,
             seller_vat: rate_or(&tariff.vat_seller, 0),
             vat_rate,
             monthly_fee,
-            fee_parts: [monthly_fee, scale(monthly_fee, WHOLE + vat_rate)]
-                .map(|fee| part_of_month(fee, time.date(), day, *epoch)),
+            net_fee: part_of_fee(monthly_fee),
+            gross_fee: part_of_fee(scale(monthly_fee, WHOLE + vat_rate)),
         })
     }
 
     /// Returns `None` outside the membership.
     fn rates(&self, member: usize) -> Option<Rates> {
         let member = &self.terms.members[member];
-        self.tariffs[member.tariff].filter(|_| member.span.contains(&self.moment.epoch))
+        if !member.span.contains(&self.moment.epoch) {
+            return None;
+        }
+        self.tariffs[member.tariff]
     }
 
     fn charge(&mut self, member: usize, key: LineKey, energy: i64, net: i64) {
@@ -262,6 +322,8 @@ impl<'a> QuarterHour<'a> {
         net
     }
 
+    /// Books a sale at the seller's own VAT rate, which replaces that of `key`.
+    ///
     /// The seller owes its VAT to the tax office, so that is no part of its saving.
     fn sell(&mut self, member: usize, mut key: LineKey, energy: i64, value: i64) {
         key.vat_rate = self.rates(member).map_or(0, |rates| rates.seller_vat);
@@ -269,40 +331,25 @@ impl<'a> QuarterHour<'a> {
         self.charge(member, key, energy, -value);
     }
 
-    fn agreement(&mut self, agreement: &Agreement, delivered: i64) -> Result<(), Error> {
+    fn charge_agreement(&mut self, agreement: &Agreement, delivered: i64) -> Result<(), Error> {
         let id = &agreement.id;
         let seller = agreement.seller;
         let buyer = agreement.buyer;
-        let rates = self.rates(seller).and(self.rates(buyer));
-        let Some(rates) = rates.filter(|_| agreement.span.contains(&self.moment.epoch)) else {
-            return if delivered == 0 || agreement.difference.is_some() {
-                Ok(())
-            } else {
-                Err(self.outdated(&format!("{id} delivered {delivered} Wh outside its dates")))
-            };
+        // An agreement applies only while both parties are members. The rates are the buyer's.
+        let rates = match (self.rates(seller), self.rates(buyer)) {
+            (Some(_), Some(rates)) if agreement.span.contains(&self.moment.epoch) => rates,
+            _ if delivered == 0 || agreement.difference.is_some() => return Ok(()),
+            _ => return Err(self.outdated(&format!("{id} delivered {delivered} Wh outside its dates"))),
         };
-        let (price, is_fixed) = self.price(&agreement.price, id)?;
+        let price = self.price(&agreement.price, id)?;
         if let Some(difference) = &agreement.difference {
-            let energy = self.quantities.members[seller].produced.min(difference.at_most);
-            let value = cost(energy, price - self.series_price(&difference.index, WHOLE, 0)?);
-            for (member, item, partner, amount) in [
-                (buyer, Item::DifferenceBought, seller, value),
-                (seller, Item::DifferenceSold, buyer, -value),
-            ] {
-                self.positions[member].amount += i128::from(amount);
-                self.charge(member, LineKey::new(item, Some(partner), None, 0), energy, amount);
-            }
-            return Ok(());
+            return self.charge_difference(agreement, difference, price.value);
         }
-        let key =
-            |item, partner, vat_rate| LineKey::new(item, Some(partner), is_fixed.then_some(price), vat_rate);
+
+        let key = |item, partner, vat_rate| LineKey::new(item, Some(partner), price.of_line(), vat_rate);
         let vat_rate = if agreement.has_vat { rates.vat_rate } else { 0 };
-        let value = self.buy(
-            buyer,
-            key(Item::AgreementBought, seller, vat_rate),
-            delivered,
-            price,
-        );
+        let purchase = key(Item::AgreementBought, seller, vat_rate);
+        let value = self.buy(buyer, purchase, delivered, price.value);
         self.sell(seller, key(Item::AgreementSold, buyer, 0), delivered, value);
         if let Some(fee) = agreement.grid_fee {
             self.positions[buyer].pay_grid_fee(delivered, fee, WHOLE + rates.supplier_vat);
@@ -310,42 +357,69 @@ impl<'a> QuarterHour<'a> {
         Ok(())
     }
 
-    fn sharing(&mut self) -> Result<(), Error> {
-        let terms = self.terms;
-        let members = &self.quantities.members;
-        let mut sellers = Vec::new();
-        let mut offers = Vec::new();
-        let mut supply = 0;
-        let mut demand = 0;
-        let mut shared = 0;
-        for (index, (member, position)) in members.iter().zip(&self.positions).enumerate() {
-            if terms.sharing.is_some() && self.rates(index).is_some() {
-                supply += member.fed_in;
-                demand += member.drawn;
-                shared += member.shared;
+    /// A contract for difference moves only money, so it leaves the members' traded energy as it is.
+    fn charge_difference(
+        &mut self,
+        agreement: &Agreement,
+        difference: &Difference,
+        price: i64,
+    ) -> Result<(), Error> {
+        let Agreement { seller, buyer, .. } = *agreement;
+        let energy = self.quantities.members[seller].produced.min(difference.at_most);
+        let value = cost(energy, price - self.series_price(&difference.index, WHOLE, 0)?);
+        for (member, item, partner, amount) in [
+            (buyer, Item::DifferenceBought, seller, value),
+            (seller, Item::DifferenceSold, buyer, -value),
+        ] {
+            self.positions[member].amount += i128::from(amount);
+            self.charge(member, LineKey::new(item, Some(partner), None, 0), energy, amount);
+        }
+        Ok(())
+    }
+
+    /// The agreements must have been charged, because they are served first.
+    fn pool(&self) -> Result<Pool, Error> {
+        let mut pool = Pool::default();
+        for (index, (member, position)) in self.quantities.members.iter().zip(&self.positions).enumerate() {
+            if self.terms.sharing.is_some() && self.rates(index).is_some() {
+                pool.supply_wh += member.fed_in;
+                pool.demand_wh += member.drawn;
+                pool.shared_wh += member.shared;
+
                 // What an agreement delivers beyond the need is offered again.
-                if let offer @ 1.. = member.fed_in - position.sold + (position.bought - member.drawn).max(0) {
-                    sellers.push(index);
-                    offers.push(offer);
+                let offer_wh = member.fed_in - position.sold + (position.bought - member.drawn).max(0);
+                if offer_wh > 0 {
+                    pool.sellers.push(index);
+                    pool.offers_wh.push(offer_wh);
                 }
             } else if member.shared > 0 {
-                let id = &terms.members[index].id;
+                let id = &self.terms.members[index].id;
                 return Err(self.outdated(&format!(
                     "{id} received {} Wh without taking part in sharing",
                     member.shared
                 )));
             }
         }
-        // After its last member has left, a community needs no prices.
-        let has_members = self.tariffs.iter().any(Option::is_some);
-        let Some(sharing) = terms.sharing.as_ref().filter(|_| has_members) else {
+        Ok(pool)
+    }
+
+    fn charge_sharing(&mut self) -> Result<(), Error> {
+        let pool = self.pool()?;
+        let Some(sharing) = &self.terms.sharing else {
             return Ok(());
         };
-        let (rule, (agreed, is_fixed)) = match sharing.price.at(self.moment) {
-            Some(Rate::Rule(rule)) => (Some(*rule), (0, false)),
-            _ => (None, self.price(&sharing.price, "sharing")?),
+        // After its last member has left, a community needs no prices.
+        if self.tariffs.iter().all(Option::is_none) {
+            return Ok(());
+        }
+
+        // A missing price is an error even if nothing is shared (docs/guides/invoices.md, "Missing values").
+        let pricing = match sharing.price.at(self.moment) {
+            Some(Rate::Rule(rule)) => Pricing::Rule(*rule),
+            _ => Pricing::Agreed(self.price(&sharing.price, "sharing")?),
         };
-        let offered: i64 = offers.iter().sum();
+        let shared = pool.shared_wh;
+        let offered: i64 = pool.offers_wh.iter().sum();
         if offered < shared {
             return Err(self.outdated(&format!(
                 "{shared} Wh are shared, but the members offered only {offered} Wh"
@@ -354,7 +428,13 @@ impl<'a> QuarterHour<'a> {
         if shared == 0 {
             return Ok(());
         }
-        let key = |item, vat_rate| LineKey::new(item, None, is_fixed.then_some(agreed), vat_rate);
+
+        let line_price = match pricing {
+            Pricing::Agreed(price) => price.of_line(),
+            Pricing::Rule(_) => None,
+        };
+        let key = |item, vat_rate| LineKey::new(item, None, line_price, vat_rate);
+        let members = &self.quantities.members;
         let mut paid = 0_i64;
         for (index, member) in members.iter().enumerate().filter(|(_, member)| member.shared > 0) {
             let Rates { prices, vat_rate, .. } = self.rates(index).expect("only members have a share");
@@ -364,30 +444,34 @@ impl<'a> QuarterHour<'a> {
             } else {
                 (prices.energy, 0)
             };
-            let price = rule.map_or(agreed, |rule| rule.price(supply, demand, buy, prices.sell));
+            let price = match pricing {
+                Pricing::Agreed(price) => price.value,
+                Pricing::Rule(rule) => rule.price(pool.supply_wh, pool.demand_wh, buy, prices.sell),
+            };
             let value = self.buy(index, key(Item::SharedBought, vat_rate), member.shared, price);
             paid = paid.checked_add(value).ok_or(Error::TooLarge)?;
         }
+
+        // The sellers supply in proportion to their offers, and divide the net payments in the same way.
         let mut parts = Vec::new();
-        apportion(shared, &offers, self.moment.epoch, &mut parts);
-        for ((seller, part), value) in sellers.into_iter().zip(&parts).zip(split(paid, &parts)) {
+        apportion(shared, &pool.offers_wh, self.moment.epoch, &mut parts);
+        for ((seller, part), value) in pool.sellers.into_iter().zip(&parts).zip(split(paid, &parts)) {
             self.sell(seller, key(Item::SharedSold, 0), *part, value);
         }
         Ok(())
     }
 
-    fn fees(&mut self) {
+    fn charge_fees(&mut self) {
         for member in 0..self.terms.members.len() {
             if let Some(rates) = self.rates(member).filter(|rates| rates.monthly_fee != 0) {
-                let [net, gross] = rates.fee_parts;
                 let key = LineKey::new(Item::MonthlyFee, None, Some(rates.monthly_fee), rates.vat_rate);
-                self.positions[member].amount += i128::from(gross);
+                self.positions[member].amount += i128::from(rates.gross_fee);
                 self.charges.push(Charge {
                     member,
                     key,
                     energy: 0,
-                    net,
-                    vat: gross - net,
+                    net: rates.net_fee,
+                    vat: rates.gross_fee - rates.net_fee,
                 });
             }
         }

@@ -1,4 +1,6 @@
 //! A billing run: each member owes what is due to date, less what was billed to date.
+//!
+//! The rules are in docs/guides/invoices.md, "Corrections" and "Rounding".
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -138,31 +140,14 @@ impl Run {
         last: Option<&MonthRun>,
         original: Option<&MonthRun>,
     ) -> Result<(), Error> {
-        let decimals = self.decimals();
-        let is_whole = part.epochs().is_empty();
-        let is_current = part.month == self.head.month;
+        self.register(&part)?;
+
         let MonthRun {
             month,
             terms,
             members,
             ..
         } = part;
-        if self.added.is_empty() && self.billed.last_month.is_none() {
-            self.changes.currency.clone_from(&terms.currency);
-        }
-        if terms.currency != self.changes.currency {
-            return Err(Error::Terms(format!(
-                "the currency is {} and can't change to {}",
-                self.changes.currency, terms.currency
-            )));
-        }
-        if month > self.head.month || !(is_whole || is_current) || !self.added.insert(month) {
-            return Err(Error::Run(format!(
-                "{month} is incomplete, was added twice, or is after {}",
-                self.head.month
-            )));
-        }
-        self.is_whole_month |= is_current && is_whole;
         let mut members: BTreeMap<&String, MemberMonth> = terms
             .members
             .iter()
@@ -173,6 +158,7 @@ impl Run {
         for id in self.billed.members.keys() {
             members.entry(id).or_default();
         }
+
         for (id, mut member) in members {
             let billed = self.billed.members.get(id).and_then(|months| months.get(&month));
             let change = member
@@ -186,19 +172,14 @@ impl Run {
                     .or_default()
                     .insert(month, change);
             }
-            if is_current {
-                let entries = member.entries(month, &terms, decimals)?;
-                member.itemise(&entries, decimals)?;
-                member.invoice.details = self.invoicing.is_some().then(|| Details {
-                    decimals,
-                    meters: member.meter_ids(&ALWAYS),
-                    netted: member.netted,
-                    entries,
-                });
+
+            if month == self.head.month {
+                self.write_lines(&mut member, &terms)?;
                 member.rows.shrink_to_fit();
                 self.current.insert(id.clone(), member);
                 continue;
             }
+
             let changes = self.changed_lines((id, &member), (month, &terms), last, original)?;
             if has_changed || !changes.is_empty() {
                 move_gaps(member.invoice, self.earlier.entry(id.clone()).or_default());
@@ -209,6 +190,50 @@ impl Run {
                     .or_default()
                     .insert(month, changes);
             }
+        }
+        Ok(())
+    }
+
+    /// Checks that a month belongs in this run, and notes that it has been added.
+    fn register(&mut self, part: &MonthRun) -> Result<(), Error> {
+        // The first month of a community's first run fixes its currency.
+        let currency = &part.terms.currency;
+        if self.added.is_empty() && self.billed.last_month.is_none() {
+            self.changes.currency.clone_from(currency);
+        }
+        if *currency != self.changes.currency {
+            return Err(Error::Terms(format!(
+                "the currency is {} and can't change to {currency}",
+                self.changes.currency
+            )));
+        }
+
+        let month = part.month;
+        let is_whole = part.epochs().is_empty();
+        let is_current = month == self.head.month;
+        if month > self.head.month || !(is_whole || is_current) || self.added.contains(&month) {
+            return Err(Error::Run(format!(
+                "{month} is incomplete, was added twice, or is after {}",
+                self.head.month
+            )));
+        }
+        self.added.insert(month);
+        self.is_whole_month |= is_current && is_whole;
+        Ok(())
+    }
+
+    /// Writes the lines of the run's own month on a member's invoice.
+    fn write_lines(&self, member: &mut MemberMonth, terms: &Terms) -> Result<(), Error> {
+        let decimals = self.decimals();
+        let entries = member.entries(self.head.month, terms, decimals)?;
+        member.itemise(&entries, decimals)?;
+        if self.invoicing.is_some() {
+            member.invoice.details = Some(Details {
+                decimals,
+                meters: member.meter_ids(&ALWAYS),
+                netted: member.netted,
+                entries,
+            });
         }
         Ok(())
     }
@@ -224,6 +249,8 @@ impl Run {
         let Some(invoicing) = &self.invoicing else {
             return Ok(Vec::new());
         };
+
+        // Only a month's sums are recorded. Its billed lines are computed again, and must give those sums.
         let absent = MemberMonth::default();
         let before = last.and_then(|part| part.member(id)).unwrap_or(&absent);
         let recorded = self.billed.members.get(id).and_then(|months| months.get(&month));
@@ -232,15 +259,19 @@ impl Run {
                 "{month} as of the last run doesn't give what was billed to {id}"
             )));
         }
+
         let lines = |part: Option<&MonthRun>| {
-            let own =
-                part.and_then(|part| Some(part.member(id)?.entries(month, &part.terms, invoicing.decimals)));
-            own.unwrap_or(Ok(Vec::new()))
+            let Some(part) = part else { return Ok(Vec::new()) };
+            match part.member(id) {
+                Some(own) => own.entries(month, &part.terms, invoicing.decimals),
+                None => Ok(Vec::new()),
+            }
         };
         let mut billed = lines(last)?;
         if before.due()? != member.due()? {
             invoicing.add_lump_rounding(id, month, &lines(original)?, &mut billed)?;
         }
+
         let mut changes = entries::difference(billed, member.entries(month, terms, invoicing.decimals)?);
         if before.meters != member.meters && entries::was_another_tenants(id, &before.meters, terms) {
             changes.iter_mut().for_each(entries::withhold);
@@ -257,7 +288,7 @@ impl Run {
         for (month, change) in changes.filter(|(month, _)| **month != self.head.month) {
             let vat = round(change.vat.into(), 2)?;
             let amount = round(i128::from(change.energy) + i128::from(change.fees), 2)? + vat;
-            if [change.bought, change.sold, amount, vat] != [0; 4] {
+            if change.bought != 0 || change.sold != 0 || amount != 0 || vat != 0 {
                 invoice.corrections.push(Correction {
                     month: *month,
                     from_community: change.bought,
@@ -299,6 +330,7 @@ impl Run {
             Some(_) => self.itemised_corrections(invoice),
             None => self.lump_corrections(invoice)?,
         }
+
         let rounded = |amount| round(amount, self.decimals());
         // The totals to date are rounded, so that rounding errors don't accumulate.
         let billed = self.billed.total(&invoice.member)?;
@@ -307,6 +339,7 @@ impl Run {
         invoice.total = owed(|sum| i128::from(sum.energy) + i128::from(sum.fees) + i128::from(sum.vat))?;
         let energy = owed(|sum| sum.energy.into())?;
         let fees = owed(|sum| sum.fees.into())?;
+
         // The books must show the VAT that the invoice states.
         let stated = invoice.vat.iter().map(|vat| vat.amount);
         let vat: i64 = stated
@@ -318,6 +351,7 @@ impl Run {
             vat,
             rounding: invoice.total - energy - fees - vat,
         };
+
         invoice.rounding =
             i64::try_from(i128::from(invoice.total) - invoice.itemised()).map_err(|_| Error::TooLarge)?;
         Ok(())
@@ -329,28 +363,27 @@ impl Run {
         if !self.added.contains(&month) {
             return Err(Error::Run(format!("the run lacks its own month, {month}")));
         }
+
         let mut members = std::mem::take(&mut self.current);
         for (id, gaps) in std::mem::take(&mut self.earlier) {
             move_gaps(gaps, &mut members.entry(id).or_default().invoice);
         }
+
         let mut invoices = Vec::new();
         let mut evidence = Vec::new();
         let mut leaves = Vec::new();
         let mut account = Account::default();
-        for (
-            id,
-            MemberMonth {
-                mut invoice, rows, ..
-            },
-        ) in members
-        {
+        for (id, member) in members {
+            let mut invoice = member.invoice;
             let prefix = self.invoicing.as_ref().map_or("", |invoicing| &invoicing.prefix);
             invoice.number = invoicing::number(prefix, month, invoices.len());
             invoice.member = id;
             invoice.month = month;
             invoice.currency.clone_from(&self.changes.currency);
             for gaps in [&mut invoice.missing, &mut invoice.estimated] {
-                gaps.sort_by(|a, b| (&a.meter, &a.first_day).cmp(&(&b.meter, &b.first_day)));
+                gaps.sort_by(|one, other| {
+                    (&one.meter, &one.first_day).cmp(&(&other.meter, &other.first_day))
+                });
             }
             self.settle(&mut invoice)?;
             if invoice.days.is_empty()
@@ -359,6 +392,7 @@ impl Run {
             {
                 continue;
             }
+
             account.vat -= invoice.amounts.vat;
             account.fees -= invoice.amounts.fees;
             account.rounding -= invoice.amounts.energy + invoice.amounts.rounding;
@@ -366,10 +400,14 @@ impl Run {
                 "invoice-salt",
                 &[&self.secret.0[..], invoice.number.as_bytes()].concat(),
             );
-            leaves.push(proof::leaf(salt, &invoice, &rows));
-            evidence.push((salt, rows));
+            leaves.push(proof::leaf(salt, &invoice, &member.rows));
+            evidence.push(Evidence {
+                salt,
+                rows: member.rows,
+            });
             invoices.push(invoice);
         }
+
         account.total = account.vat + account.fees + account.rounding;
         // Salted, or a member of a small community could guess the others' amounts.
         let changes = digest(
@@ -418,9 +456,17 @@ pub struct RunResult {
     pub changes: Billed,
     /// False for a draft that ends early.
     pub is_whole_month: bool,
-    /// By invoice: the salt and the encoded quarter-hours.
-    evidence: Vec<(Digest, Vec<u8>)>,
+    /// In the order of the invoices.
+    evidence: Vec<Evidence>,
     levels: Vec<Vec<Digest>>,
+}
+
+/// What an invoice's leaf has besides the invoice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Evidence {
+    salt: Digest,
+    /// The encoded quarter-hours.
+    rows: Vec<u8>,
 }
 
 impl RunResult {
@@ -429,7 +475,9 @@ impl RunResult {
         let index = (self.invoices)
             .binary_search_by(|invoice| invoice.member.as_str().cmp(member))
             .ok()?;
-        let (salt, rows) = self.evidence.get(index)?;
+        let Evidence { salt, rows } = self.evidence.get(index)?;
+
+        // The leaf's ancestor has the index `index >> height`, and its sibling differs in the last bit.
         let siblings =
             (self.levels.iter().enumerate()).filter_map(|(height, level)| level.get((index >> height) ^ 1));
         Some(Proof {

@@ -41,6 +41,7 @@ impl When {
             && self.quarters & (1 << (time.hour() * 4 + time.minute() / 15)) != 0
     }
 
+    /// Whether it matches every quarter-hour of this span, and no others.
     fn covers(&self, span: &Span) -> bool {
         self.span == *span
             && self.months.trailing_ones() >= 12
@@ -103,6 +104,8 @@ impl Schedule {
                 continue;
             };
             let mut when = When { span, ..*when };
+
+            // The last entry that matches applies, so one that always matches hides all before it.
             if when.covers(limits) {
                 entries.clear();
                 when = When::default();
@@ -143,9 +146,8 @@ impl Series {
 
     /// Returns an epoch's price, if it is known.
     pub fn at(&self, epoch: u64) -> Option<i64> {
-        *self
-            .values
-            .get(usize::try_from(epoch.checked_sub(self.first)?).ok()?)?
+        let index = usize::try_from(epoch.checked_sub(self.first)?).ok()?;
+        *self.values.get(index)?
     }
 
     /// Returns the part within a span.

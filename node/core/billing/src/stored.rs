@@ -41,14 +41,16 @@ pub trait Stored: Serialize + DeserializeOwned {
 
     /// Returns the canonical bytes.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut bytes = vec![1 + u8::from(self.has_extension())];
+        let version = if self.has_extension() { 2 } else { 1 };
+        let mut bytes = vec![version];
         let supplement = self.supplement();
         append(self, &mut bytes);
+
         if !supplement.is_empty() {
             bytes[0] = SUPPLEMENTED;
             bytes.extend(supplement);
         } else if Self::IS_EXTENDED && !self.has_extension() {
-            // The empty list's length.
+            // Version 1 lacks the last field, so drop the empty list's length.
             bytes.pop();
         }
         bytes
@@ -64,13 +66,19 @@ pub trait Stored: Serialize + DeserializeOwned {
                 Self::KIND
             )));
         }
+
         // The zero stands for a last field that version 1 lacks.
         let padded = [rest, &[0]].concat();
         let (mut value, supplement) = postcard::take_from_bytes::<Self>(&padded).map_err(|_| invalid())?;
         if *version == SUPPLEMENTED {
             value.restore(supplement);
         }
-        (value.to_bytes() == bytes).then_some(value).ok_or_else(invalid)
+
+        // Encoding it again refuses trailing bytes, a wrong version, and any other form of the value.
+        if value.to_bytes() != bytes {
+            return Err(invalid());
+        }
+        Ok(value)
     }
 
     /// Returns the digest of the canonical bytes.

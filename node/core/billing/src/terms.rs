@@ -14,6 +14,10 @@ use crate::stored::{self, Stored};
 pub(crate) const MAX_PRICE: i64 = 100_000 * WHOLE;
 const MAX_FEE: i64 = 1_000_000_000 * WHOLE;
 
+fn invalid(reason: &str) -> Result<(), Error> {
+    Err(Error::Terms(reason.to_owned()))
+}
+
 /// The terms over the community's whole history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -137,6 +141,27 @@ impl Member {
             span,
             meters,
             shares: Vec::new(),
+        }
+    }
+
+    /// Returns the member as it is in a part of its membership, with a new index of its tariff.
+    fn within(&self, span: Span, tariff: usize) -> Self {
+        let meters = self.meters.iter().filter_map(|meter| {
+            Some(Meter {
+                span: overlap(&meter.span, &span)?,
+                ..meter.clone()
+            })
+        });
+        let shares = self
+            .shares
+            .iter()
+            .filter_map(|part| Some(Share::new(overlap(&part.span, &span)?, part.group, part.share)));
+        Self {
+            id: self.id.clone(),
+            tariff,
+            meters: meters.collect(),
+            shares: shares.collect(),
+            span,
         }
     }
 }
@@ -282,7 +307,8 @@ impl Sharing {
     }
 }
 
-/// The invoices' prefix, each tariff's further VAT rates, and each meter's direction.
+/// The fields that serde skips: the invoices' prefix, each tariff's `vat_community` and `vat_seller`, and
+/// each meter's direction. They are stored by position.
 type Supplement = (String, Vec<[Schedule; 2]>, Vec<Option<Direction>>);
 
 impl Stored for Terms {
@@ -301,6 +327,7 @@ impl Stored for Terms {
             self.tariffs.iter().map(rates).collect(),
             meters.map(|meter| meter.direction).collect(),
         );
+
         let (prefix, rates, directions) = &all;
         let mut bytes = Vec::new();
         if !prefix.is_empty()
@@ -338,7 +365,7 @@ impl Terms {
 
     /// Returns the oldest version of billing runs that can bill these terms.
     pub fn billing_version(&self) -> u8 {
-        1 + u8::from(!self.supplement().is_empty())
+        if self.supplement().is_empty() { 1 } else { 2 }
     }
 
     /// Returns the epochs of a month that are billed.
@@ -394,10 +421,10 @@ impl Terms {
 
     /// Checks the indexes, ids and limits.
     pub fn check(&self) -> Result<(), Error> {
-        let invalid = |reason: &str| Err(Error::Terms(reason.to_owned()));
         if !self.calendar.is_valid() || self.start > LAST_EPOCH {
             return invalid("the start or the time zone's offsets are out of range");
         }
+
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_/.".contains(c);
         if self.invoice_prefix.len() > 20
             || !self.invoice_prefix.chars().all(is_plain)
@@ -405,6 +432,14 @@ impl Terms {
         {
             return invalid("`invoice_prefix` must be like \"ELM-\": at most 20 of A-Z, a-z, 0-9 and -_/.");
         }
+
+        self.check_members()?;
+        self.check_agreements()?;
+        self.check_prices()?;
+        self.check_vat_and_fees()
+    }
+
+    fn check_members(&self) -> Result<(), Error> {
         let mut ids = BTreeSet::new();
         for Member { id, tariff, .. } in &self.members {
             if !ids.insert(id) {
@@ -414,6 +449,10 @@ impl Terms {
                 return invalid(&format!("the member {id:?} has no tariff"));
             }
         }
+        Ok(())
+    }
+
+    fn check_agreements(&self) -> Result<(), Error> {
         for Agreement {
             id,
             seller,
@@ -432,9 +471,14 @@ impl Terms {
                 return invalid(&format!("the agreement {id:?} has a negative limit"));
             }
         }
+        Ok(())
+    }
+
+    fn check_prices(&self) -> Result<(), Error> {
         if self.bilateral_rates().any(|rate| matches!(rate, Rate::Rule(_))) {
             return invalid("only shared energy can have a price rule");
         }
+
         let prices = self.rates().filter_map(|rate| match rate {
             Rate::Fixed(price) | Rate::Series { plus: price, .. } => Some(*price),
             Rate::Rule(_) => None,
@@ -446,6 +490,10 @@ impl Terms {
         {
             return invalid(&format!("a price exceeds {} per kWh", MAX_PRICE / WHOLE));
         }
+        Ok(())
+    }
+
+    fn check_vat_and_fees(&self) -> Result<(), Error> {
         let is_fixed = |schedule: &Schedule, min: i64, max: i64| {
             (schedule.rates()).all(|rate| matches!(rate, Rate::Fixed(value) if (min..=max).contains(value)))
         };
@@ -468,47 +516,30 @@ impl Terms {
     pub fn in_month(&self, month: Month) -> Self {
         let epochs = self.epochs(month);
         let mut terms = Self::new(self.currency.clone(), self.calendar.within(&epochs), epochs.start);
-        let mut indexes = BTreeMap::new();
+
+        let mut new_indexes = BTreeMap::new();
         for (index, member) in self.members.iter().enumerate() {
-            let (Some(span), Some(tariff)) =
-                (overlap(&member.span, &epochs), self.tariffs.get(member.tariff))
-            else {
+            let Some(span) = overlap(&member.span, &epochs) else {
                 continue;
             };
-            let tariff = tariff.within(&epochs);
-            let known = terms.tariffs.iter().position(|known| *known == tariff);
-            let tariff = known.unwrap_or_else(|| {
-                terms.tariffs.push(tariff);
-                terms.tariffs.len() - 1
-            });
-            let meters = (member.meters.iter())
-                .filter_map(|meter| {
-                    Some(Meter {
-                        span: overlap(&meter.span, &span)?,
-                        ..meter.clone()
-                    })
-                })
-                .collect();
-            indexes.insert(index, terms.members.len());
-            let shares = (member.shares.iter())
-                .filter_map(|part| Some(Share::new(overlap(&part.span, &span)?, part.group, part.share)))
-                .collect();
-            terms.members.push(Member {
-                shares,
-                ..Member::new(member.id.clone(), tariff, span, meters)
-            });
+            let Some(tariff) = self.tariffs.get(member.tariff) else {
+                continue;
+            };
+            let tariff = terms.add_tariff(tariff.within(&epochs));
+            new_indexes.insert(index, terms.members.len());
+            terms.members.push(member.within(span, tariff));
         }
-        terms
-            .agreements
-            .extend(self.agreements.iter().filter_map(|agreement| {
-                Some(Agreement {
-                    seller: *indexes.get(&agreement.seller)?,
-                    buyer: *indexes.get(&agreement.buyer)?,
-                    span: overlap(&agreement.span, &epochs)?,
-                    price: agreement.price.within(&epochs),
-                    ..agreement.clone()
-                })
-            }));
+
+        let agreements = self.agreements.iter().filter_map(|agreement| {
+            Some(Agreement {
+                seller: *new_indexes.get(&agreement.seller)?,
+                buyer: *new_indexes.get(&agreement.buyer)?,
+                span: overlap(&agreement.span, &epochs)?,
+                price: agreement.price.within(&epochs),
+                ..agreement.clone()
+            })
+        });
+        terms.agreements = agreements.collect();
         terms.sharing = (self.sharing.as_ref())
             .map(|sharing| Sharing::new(sharing.price.within(&epochs), sharing.has_vat));
         terms.registers = (self.registers.iter())
@@ -520,6 +551,15 @@ impl Terms {
             })
             .collect();
         terms
+    }
+
+    /// Adds a tariff unless there is an equal one, and returns its index.
+    fn add_tariff(&mut self, tariff: Tariff) -> usize {
+        if let Some(index) = self.tariffs.iter().position(|known| *known == tariff) {
+            return index;
+        }
+        self.tariffs.push(tariff);
+        self.tariffs.len() - 1
     }
 
     /// Returns the first month, up to and including `until`, in which these terms differ from `old`.

@@ -23,17 +23,22 @@ pub struct PriceChange {
     pub replaced: usize,
 }
 
+/// Returns `None` if the terms are unchanged.
 pub(super) fn next_terms(terms: &Terms, observed: &Observed) -> Option<Document> {
-    let (version, valid_from) = match (&observed.terms, observed.billed_until) {
-        (Some((_, old)), _) if old == terms => return None,
-        (Some((version, old)), Some(last)) => {
-            let changed = terms.first_difference(old, old.calendar.month(last.get()));
-            (
-                *version,
-                changed.map_or(last.get() + 1, |month| old.calendar.epochs(month).start),
-            )
+    let recorded = observed.terms();
+    if recorded == Some(terms) {
+        return None;
+    }
+
+    let version = observed.terms.as_ref().map_or(0, |(version, _)| *version);
+    let valid_from = match (recorded, observed.billed_until) {
+        (Some(old), Some(last_billed)) => {
+            match terms.first_difference(old, old.calendar.month(last_billed.get())) {
+                Some(month) => old.calendar.epochs(month).start,
+                None => last_billed.get() + 1,
+            }
         }
-        (old, _) => (old.as_ref().map_or(0, |(version, _)| *version), 0),
+        _ => 0,
     };
     Some(Document::new(
         TERMS,
@@ -58,6 +63,8 @@ pub(super) fn next_series(
             .is_some_and(|price| series.at(*epoch) != Some(price))
     };
     let changed: Vec<u64> = given.span().filter(differs).collect();
+
+    // Skip the changes in the first months, for as long as their terms don't use the series.
     let mut changed = &changed[..];
     let start = loop {
         let month = terms.calendar.month(*changed.first()?);
@@ -67,6 +74,7 @@ pub(super) fn next_series(
         }
         changed = &changed[changed.partition_point(|epoch| *epoch < epochs.end).max(1)..];
     };
+
     let added = changed
         .iter()
         .filter(|epoch| series.at(**epoch).is_none())
@@ -77,6 +85,7 @@ pub(super) fn next_series(
         added,
         replaced: changed.len() - added,
     };
+
     series.merge(&given);
     let content = series.slice(start..u64::MAX).to_bytes();
     Some((

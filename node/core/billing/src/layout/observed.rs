@@ -14,6 +14,7 @@ use crate::schedule::Series;
 use crate::stored::Stored;
 use crate::terms::Terms;
 
+/// The name of the document with the terms, and the prefix of those with a price series.
 pub(super) const TERMS: &str = "terms";
 pub(super) const PRICES: &str = "prices/";
 /// The years 2000 to 2099. This bounds the memory of merged series.
@@ -73,6 +74,7 @@ impl Observed {
             terms.check()?;
             observed.terms = Some((document.version, terms));
         }
+
         for (_, document) in records.documents() {
             if let Some(name) = document.name.strip_prefix(PRICES) {
                 let (version, series) = observed.series.entry(name.to_owned()).or_default();
@@ -100,7 +102,10 @@ impl Observed {
                 ));
             }
         }
+
         let all = ledger.list_contracts();
+
+        // Contracts are numbered by age, which breaks the ties in a pool.
         let mut places: Vec<usize> = (0..all.len()).collect();
         places.sort_unstable_by_key(|place| all.number(*place));
         for place in places {
@@ -114,21 +119,23 @@ impl Observed {
         let terms = &record.as_ref().terms;
         let serial = ids.contract_parts(&terms.id).map(|(serial, _)| serial);
         self.last_serial = self.last_serial.max(serial.unwrap_or(0));
-        let sides = [&terms.asset, &terms.partner].map(|side| ids.manages(side));
-        let Some(span) = record
-            .served_within(0..NEVER)
-            .next()
-            .filter(|_| sides.contains(&true))
-        else {
+
+        let manages_owner = ids.manages(&terms.asset);
+        let manages_partner = ids.manages(&terms.partner);
+        if !manages_owner && !manages_partner {
+            return;
+        }
+        let Some(span) = record.served_within(0..NEVER).next() else {
             return;
         };
-        if serial.is_none() || sides.contains(&false) {
+        if serial.is_none() || !manages_owner || !manages_partner {
             self.interference = Some(format!(
                 "the contract `{}` between `{}` and `{}` is not from the community's file; end it with `contract.cancel` and `valid_from=0`",
                 terms.id, terms.asset, terms.partner
             ));
             return;
         }
+
         let (best, worst) = record.priorities_since(Epoch::default());
         let is_unedited = best == worst
             && !was_replaced

@@ -12,7 +12,7 @@ use ledger::{Action, AssetId, AssetUpsert, ContractId, NewContract};
 use super::documents::{PriceChange, next_series, next_terms};
 use super::ids::Ids;
 use super::observed::Observed;
-use super::wanted::{History, NEVER, Wanted, epoch};
+use super::wanted::{self, History, NEVER, Wanted, epoch};
 use crate::calendar::Month;
 use crate::error::Error;
 use crate::schedule::SeriesSet;
@@ -38,7 +38,15 @@ pub struct Plan {
     /// Move the ends of existing contracts.
     ends: Vec<Action>,
     contracts: Vec<NewContract>,
+    /// End the new contracts.
     new_ends: Vec<Action>,
+}
+
+/// A contract of a pool. Its age is its index among the observed contracts, followed by the new ones.
+struct Pooled {
+    /// The first epoch in which it is no longer served.
+    end: u64,
+    age: usize,
 }
 
 fn end(contract: &ContractId, from: u64) -> Action {
@@ -54,8 +62,10 @@ fn rule_changes(asset: &AssetId, old: &History, new: &History) -> Option<Vec<Ass
     let common = old.iter().zip(new).take_while(|(old, new)| old == new).count();
     let since = [old, new]
         .into_iter()
-        .filter_map(|history| Some(history.get(common)?.0))
+        .filter_map(|history| history.get(common))
+        .map(|(first, _)| *first)
         .min()?;
+
     let current = new.iter().rposition(|(first, _)| *first <= since)?;
     let upserts = new[current..]
         .iter()
@@ -73,15 +83,16 @@ fn rule_changes(asset: &AssetId, old: &History, new: &History) -> Option<Vec<Ass
 impl Plan {
     /// Plans the documents, rules and contracts. Fails if the ledger can't hold the terms, or has something that interferes.
     pub fn new(ids: &Ids, terms: &Terms, series: &SeriesSet, observed: &Observed) -> Result<Plan, Error> {
-        if let Some(old) = observed
-            .terms()
-            .filter(|old| old.currency != terms.currency && observed.billed_until.is_some())
+        if let Some(old) = observed.terms()
+            && old.currency != terms.currency
+            && observed.billed_until.is_some()
         {
             return Err(Error::Layout(format!(
                 "the community has billed in {}; for another `currency`, end it and begin one with another `id`",
                 old.currency
             )));
         }
+
         let mut plan = Plan::of_layout(ids, terms, observed)?;
         for (name, given) in series {
             if let Some((document, change)) = next_series(name, given, terms, observed) {
@@ -95,6 +106,7 @@ impl Plan {
         Ok(plan)
     }
 
+    /// Plans to record a document, as an approval if it reaches into a billed month.
     fn record(&mut self, ids: &Ids, document: Document, observed: &Observed) -> Result<(), Error> {
         if document.content.len() > MOST_CONTENT {
             return Err(Error::Layout(format!(
@@ -103,15 +115,17 @@ impl Plan {
                 document.content.len()
             )));
         }
-        let billed = observed
-            .terms()
-            .filter(|_| Some(document.valid_from) <= observed.billed_until);
-        let month = billed.map(|terms| terms.calendar.month(document.valid_from.get()));
-        self.reopens = self.reopens.into_iter().chain(month).min();
-        let actions = if month.is_some() {
-            &mut self.approvals
-        } else {
-            &mut self.documents
+
+        let is_billed = observed
+            .billed_until
+            .is_some_and(|last| document.valid_from <= last);
+        let actions = match observed.terms() {
+            Some(terms) if is_billed => {
+                let month = terms.calendar.month(document.valid_from.get());
+                self.reopens = Some(self.reopens.map_or(month, |earliest| earliest.min(month)));
+                &mut self.approvals
+            }
+            _ => &mut self.documents,
         };
         actions.push(Action::Record {
             asset: ids.community(),
@@ -126,14 +140,12 @@ impl Plan {
         if let Some(what) = &observed.interference {
             return Err(Error::Layout(what.clone()));
         }
+
         let wanted = Wanted::new(ids, terms)?;
         let mut plan = Plan::default();
         let none = History::new();
-        for asset in wanted
-            .assets()
-            .chain(observed.rules.keys())
-            .collect::<BTreeSet<_>>()
-        {
+        let assets: BTreeSet<_> = wanted.assets().chain(observed.rules.keys()).collect();
+        for asset in assets {
             let old = observed.rules.get(asset).unwrap_or(&none);
             match rule_changes(asset, old, &wanted.history(asset)) {
                 Some(assets) if old.is_empty() && *asset == ids.community() => {
@@ -148,18 +160,21 @@ impl Plan {
 
     /// Keeps each contract that has the wanted terms and place in its pool, and cancels the others from their start.
     fn match_contracts(&mut self, ids: &Ids, wanted: &Wanted, observed: &Observed) -> Result<(), Error> {
-        // Here, a contract's age is its index among the observed ones, followed by the new ones.
+        // By buyer: the ages of the observed contracts that no wanted one has claimed yet.
         let mut unmatched = BTreeMap::<&AssetId, Vec<usize>>::new();
         for (age, contract) in observed.contracts.iter().enumerate() {
             unmatched.entry(&contract.buyer).or_default().push(age);
         }
-        // By priority: the ends and ages of a pool's contracts so far.
-        let mut pools = BTreeMap::<i64, Vec<(u64, usize)>>::new();
+
+        // By priority: a pool's contracts so far. Ages break its ties, so a contract is kept only if it is
+        // younger than those before it that are still served.
+        let mut pools = BTreeMap::<i64, Vec<Pooled>>::new();
         for contract in &wanted.contracts {
             let agreement = contract.agreement.as_deref();
             let pool = pools.entry(contract.priority).or_default();
-            while pool.pop_if(|(end, _)| *end <= contract.span.start).is_some() {}
-            let predecessor = pool.last().map(|(_, age)| *age);
+            while pool.pop_if(|last| last.end <= contract.span.start).is_some() {}
+            let predecessor = pool.last().map(|last| last.age);
+
             let candidates = unmatched.entry(&contract.buyer).or_default();
             let found = candidates.iter().enumerate().find_map(|(place, age)| {
                 let old = &observed.contracts[*age];
@@ -170,28 +185,41 @@ impl Plan {
                     && old.terms == contract.terms(old.id.clone()).digest(0);
                 fits.then_some((place, &old.id, span.end))
             });
+
             let age = if let Some((place, id, old_end)) = found {
-                self.ends
-                    .extend((old_end != contract.span.end).then(|| end(id, contract.span.end)));
+                if old_end != contract.span.end {
+                    self.ends.push(end(id, contract.span.end));
+                }
                 candidates.remove(place)
             } else {
                 let added = self.contracts.len();
                 let id = ids.contract(observed.last_serial + 1 + added as u64, agreement)?;
-                self.new_ends
-                    .extend((contract.span.end != NEVER).then(|| end(&id, contract.span.end)));
-                self.contracts.push(NewContract {
-                    terms: contract.terms(id),
-                    status: Status::Active,
-                    priority: contract.priority,
-                });
+                self.add_contract(id, contract);
                 observed.contracts.len() + added
             };
-            pool.extend(agreement.is_none().then_some((contract.span.end, age)));
+            if agreement.is_none() {
+                pool.push(Pooled {
+                    end: contract.span.end,
+                    age,
+                });
+            }
         }
+
         let obsolete = unmatched.into_values().flatten();
         self.ends
             .extend(obsolete.map(|age| end(&observed.contracts[age].id, 0)));
         Ok(())
+    }
+
+    fn add_contract(&mut self, id: ContractId, contract: &wanted::Contract) {
+        if contract.span.end != NEVER {
+            self.new_ends.push(end(&id, contract.span.end));
+        }
+        self.contracts.push(NewContract {
+            terms: contract.terms(id),
+            status: Status::Active,
+            priority: contract.priority,
+        });
     }
 
     /// The number of assets whose rules are set.

@@ -1,4 +1,6 @@
 //! The rules and contracts that express a community's terms.
+//!
+//! docs/reference/formats.md, "The layout in the ledger", lists the assets and what each is for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,8 +31,9 @@ pub(super) fn epoch(number: u64) -> Epoch {
     Epoch::new(number.min(NEVER)).unwrap_or_default()
 }
 
-pub(super) fn overlap(a: &Span, b: &Span) -> Span {
-    a.start.max(b.start)..a.end.min(b.end).min(NEVER)
+/// The common epochs, which may be none. An open end becomes [`NEVER`].
+pub(super) fn overlap(one: &Span, other: &Span) -> Span {
+    one.start.max(other.start)..one.end.min(other.end).min(NEVER)
 }
 
 /// A contract without its id.
@@ -94,6 +97,7 @@ impl Wanted {
         Ok(wanted)
     }
 
+    /// Gives an asset these upstreams in a span: `from` for its need, and `to` for its surplus.
     fn link(&mut self, asset: &AssetId, span: Span, from: &AssetId, to: Option<&AssetId>) {
         let rule = [Some(from.clone()), to.cloned()];
         self.rules.entry(asset.clone()).or_default().push((span, rule));
@@ -101,20 +105,18 @@ impl Wanted {
 
     /// Each agreement ranks behind the earlier ones of its seller and of its buyer, so no tie is left to the contracts' ages.
     fn add_agreements(&mut self, ids: &Ids, terms: &Terms) -> Result<(), Error> {
-        let mut last_sale = vec![0_i64; terms.members.len()];
-        let mut last_purchase = vec![0; terms.members.len()];
-        let mut firm = 0_i64;
-        for agreement in terms
-            .agreements
-            .iter()
-            .filter(|agreement| agreement.difference.is_none())
-        {
+        let mut last_sale_priority = vec![0_i64; terms.members.len()];
+        let mut last_purchase_priority = vec![0; terms.members.len()];
+        let mut firm_wh = 0_i64;
+        for agreement in &terms.agreements {
             let seller = &terms.members[agreement.seller];
             let buyer = &terms.members[agreement.buyer];
             let span = overlap(&agreement.span, &overlap(&seller.span, &buyer.span));
-            if span.is_empty() {
+            // A contract for difference delivers nothing, so the ledger has no contract for it.
+            if span.is_empty() || agreement.difference.is_some() {
                 continue;
             }
+
             let at_most = agreement.at_most.unwrap_or(UNLIMITED);
             let (delivery, energy) = match agreement.delivery {
                 Delivery::Matched => (contract::Delivery::Matched, at_most.min(UNLIMITED)),
@@ -123,22 +125,27 @@ impl Wanted {
             };
             let sales = self.separate_sales(ids, seller, &span)?;
             if delivery == contract::Delivery::Firm {
-                firm = firm.saturating_add(energy);
+                firm_wh = firm_wh.saturating_add(energy);
                 // What a firm seller lacks must come from the grid, not from the pool.
                 let surplus = ids.asset("surplus", &seller.id)?;
                 self.link(&surplus, ALWAYS, &ROOT, Some(&ids.community()));
                 self.link(&sales, span.clone(), &ROOT, Some(&surplus));
                 self.link(&ids.member(&seller.id)?, span.clone(), &ROOT, Some(&surplus));
             }
-            let energy = Wh::new(energy).ok().filter(|_| firm <= MOST_FIRM).ok_or_else(|| {
-                Error::Layout(format!(
-                    "with `{}`, the firm agreements exceed {MOST_FIRM} Wh per quarter-hour; lower its `at_most`",
-                    agreement.id
-                ))
-            })?;
-            let priority = last_sale[agreement.seller].max(last_purchase[agreement.buyer]) + 1;
-            last_sale[agreement.seller] = priority;
-            last_purchase[agreement.buyer] = priority;
+            let energy = match Wh::new(energy) {
+                Ok(energy) if firm_wh <= MOST_FIRM => energy,
+                _ => {
+                    return Err(Error::Layout(format!(
+                        "with `{}`, the firm agreements exceed {MOST_FIRM} Wh per quarter-hour; lower its `at_most`",
+                        agreement.id
+                    )));
+                }
+            };
+
+            let priority =
+                last_sale_priority[agreement.seller].max(last_purchase_priority[agreement.buyer]) + 1;
+            last_sale_priority[agreement.seller] = priority;
+            last_purchase_priority[agreement.buyer] = priority;
             self.contracts.push(Contract {
                 agreement: Some(agreement.id.clone()),
                 seller: sales,
@@ -177,6 +184,7 @@ impl Wanted {
             shares.extend(spans.filter(|(span, _, share)| !span.is_empty() && share.share != Some(0)));
         }
         shares.sort_by_key(|(span, member, _)| (span.start, member.span.start));
+
         for (span, member, share) in shares {
             self.contracts.push(Contract {
                 agreement: None,
