@@ -12,7 +12,7 @@ use super::period::Period;
 /// The maximum number of held partners that a bill names.
 const MOST_PARTNERS: usize = 16;
 
-/// Why an epoch's figures may change.
+/// Why an epoch's figures may change. The numbers are part of a bill's reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[doc(hidden)]
@@ -57,6 +57,7 @@ impl Caveats {
             held_partners: BTreeSet::new(),
             study: ledger.is_study_asset(asset),
         };
+
         let mut unchecked = ledger.unchecked_epochs(period.range());
         // The asset's own unsealed statements need no caveat, because the proof shows them.
         unchecked.retain(|epoch| ledger.is_held(*epoch) || !ledger.is_unsealed(asset, *epoch));
@@ -68,11 +69,8 @@ impl Caveats {
         let (mut caveats, unchecked) = Caveats::begin(ledger, asset, period);
         caveats.add_open_trades(ledger, asset, period);
         for epoch in unchecked {
-            caveats.add(
-                asset,
-                epoch,
-                ledger.dry_run(epoch, None).and_then(|run| run.run().ok()),
-            );
+            let outstanding = ledger.dry_run(epoch, None).and_then(|run| run.run().ok());
+            caveats.add(asset, epoch, outstanding);
         }
         caveats
     }
@@ -98,14 +96,13 @@ impl Caveats {
         let Some(outstanding) = outstanding else {
             return self.set(epoch, Reason::Unchecked);
         };
+
+        // An epoch has one reason, so each of these replaces the one before.
         if outstanding.due.contains(asset) {
             self.set(epoch, Reason::Due);
         }
-        for (_, partner) in outstanding
-            .held_partners
-            .into_iter()
-            .filter(|(side, _)| side == asset)
-        {
+        let held_partners = outstanding.held_partners.into_iter();
+        for (_, partner) in held_partners.filter(|(side, _)| side == asset) {
             self.set(epoch, Reason::PartnerHeld);
             if self.held_partners.len() < MOST_PARTNERS {
                 self.held_partners.insert(partner);

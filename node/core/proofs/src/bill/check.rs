@@ -1,4 +1,15 @@
-//! Checks a proof from the genesis down: links, headers, clearings, seals, statements, terms and confirmations.
+//! Checks the signatures and hashes that tie a proof's content to the voters (docs/reference/rules.md,
+//! "Digests, blocks and certificates").
+//!
+//! ```text
+//! voters sign ─ header ─ Merkle path ─┬─ seal ───── Merkle root ─ statements
+//!                                     └─ clearing ─ Merkle root ─ fills
+//! parties sign ─ terms
+//! voters sign ─ reference, a digest of the period, the seals, the clearings and the terms
+//! ```
+//!
+//! A wrong hash or signature makes a proof [`Invalid`]. Too few trusted signers are only reported in
+//! [`Checked`], because a node must still be able to show such a bill, with a warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,11 +19,11 @@ use ledger::log::generation::INDEX_GAP;
 use ledger::market::Fill;
 use ledger::model::contract::Terms;
 use ledger::query::trust::Trust;
-use ledger::{Action, ClusterId, Digest, Envelope, PublicKey};
+use ledger::{Action, AssetId, ClusterId, Digest, Envelope, PublicKey};
 
 use super::period::Clock;
 use super::proof::{
-    Cleared, ContractProof, EpochProof, Fills, Pending, Proof, Sealed, Signed, confirmation_bytes,
+    Cleared, ContractProof, Encoded, EpochProof, Fills, Pending, Proof, Sealed, Signed, confirmation_bytes,
 };
 
 /// The reason why a proof is invalid.
@@ -23,9 +34,9 @@ pub struct Invalid(pub(super) String);
 /// Fails with a message unless the condition holds.
 macro_rules! require {
     ($holds:expr, $($message:tt)+) => {
-        match $holds {
-            true => {}
-            false => return Err(Invalid(format!($($message)+))),
+        let holds: bool = $holds;
+        if !holds {
+            return Err(Invalid(format!($($message)+)));
         }
     };
 }
@@ -37,9 +48,9 @@ pub(super) struct Checked {
     pub(super) clock: Clock,
     pub(super) reference: Digest,
     /// Whether a quorum of trusted voters confirmed it.
-    pub(super) confirmed: bool,
+    pub(super) is_confirmed: bool,
     /// The first block whose signers are no quorum of trusted voters.
-    pub(super) unlinked: Option<u64>,
+    pub(super) unlinked_block: Option<u64>,
 }
 
 /// Checks a proof without its `since`.
@@ -54,63 +65,70 @@ pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
     let clock = proof.period.clock(proof.genesis.epoch_ms);
     let clock =
         clock.map_err(|error| Invalid(format!("its period is invalid: expected {}", error.expected)))?;
-    let (headers, unlinked) = headers(proof, cluster, trust)?;
-    require!(
-        proof.epochs.is_sorted_by(|a, b| a.epoch < b.epoch),
-        "its epochs are repeated or out of order"
-    );
-    require!(
-        proof
-            .caveats
-            .epochs
-            .keys()
-            .all(|epoch| proof.period.range().contains(epoch)),
-        "it has a caveat outside the period"
-    );
-    for entry in &proof.epochs {
-        let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", entry.epoch));
-        epoch(proof, cluster, entry, &headers).map_err(in_epoch)?;
-    }
-    let is_sorted = proof.contracts.is_sorted_by(|a, b| a.terms.0.id < b.terms.0.id);
-    require!(is_sorted, "its contracts are repeated or out of order");
-    for contract in &proof.contracts {
-        let in_contract = |Invalid(why)| Invalid(format!("contract {}: {why}", contract.terms.0.id));
-        agreement(contract, cluster).map_err(in_contract)?;
-    }
+
+    let blocks = check_chains(proof, cluster, trust)?;
+    check_epochs(proof, cluster, &blocks)?;
+    check_contracts(&proof.contracts, cluster)?;
+
+    // The reference is computed from the content, so any change to that invalidates the confirmations.
     let reference = proof.reference();
-    let confirmers = signers(&proof.confirmations, |_| confirmation_bytes(reference)).ok_or_else(|| {
-        Invalid(
+    let Some(confirmers) = signers(&proof.confirmations, |_| confirmation_bytes(reference)) else {
+        return Err(Invalid(
             "the voters confirmed another bill: its asset, period, zone, block, seals, clearings, caveats or terms were changed"
                 .to_owned(),
-        )
-    })?;
+        ));
+    };
     Ok(Checked {
         clock,
         reference,
-        confirmed: trust.certifies(&confirmers),
-        unlinked,
+        is_confirmed: trust.certifies(&confirmers),
+        unlinked_block: blocks.first_unlinked,
     })
 }
 
 /// The keys that signed; `None` if any signature is invalid.
 fn signers(signatures: &[Signed], message: impl Fn(&PublicKey) -> Vec<u8>) -> Option<BTreeSet<PublicKey>> {
-    let valid = |signed: &Signed| signed.key.verify(&message(&signed.key), &signed.signature);
-    signatures
-        .iter()
-        .map(|signed| valid(signed).then_some(signed.key))
-        .collect()
+    let mut keys = BTreeSet::new();
+    for Signed { key, signature } in signatures {
+        if !key.verify(&message(key), signature) {
+            return None;
+        }
+        keys.insert(*key);
+    }
+    Some(keys)
 }
 
-type Headers<'a> = BTreeMap<u64, &'a Header>;
+/// The blocks of a proof whose chains have been checked.
+struct SignedBlocks<'a> {
+    /// By block index.
+    headers: BTreeMap<u64, &'a Header>,
+    /// The block as of which the bill was made.
+    as_of: u64,
+    /// The end of the first chain whose signers are no quorum of trusted voters.
+    first_unlinked: Option<u64>,
+}
 
-/// The signed headers by index, and the first block that trusted voters didn't certify.
-fn headers<'a>(
+impl SignedBlocks<'_> {
+    /// Checks that `path` leads from the digest of a seal or a clearing to the root of a signed block.
+    fn check_leaf(&self, what: &str, leaf: Digest, path: &Path, block: u64) -> Result<(), Invalid> {
+        require!(block <= self.as_of, "block {block} is newer than the bill");
+        let leads_to = |header: &&Header| path.root(&leaf, header.count.into()) == Some(header.root);
+        require!(
+            self.headers.get(&block).is_some_and(leads_to),
+            "the {what} is not in a signed block {block}"
+        );
+        Ok(())
+    }
+}
+
+/// Checks that each header is signed, or is the predecessor of one that is.
+fn check_chains<'a>(
     proof: &'a Proof,
     cluster: ClusterId,
     trust: &Trust,
-) -> Result<(Headers<'a>, Option<u64>), Invalid> {
-    let mut headers = Headers::new();
-    let mut unlinked = None;
+) -> Result<SignedBlocks<'a>, Invalid> {
+    let mut headers = BTreeMap::new();
+    let mut first_unlinked = None;
     for chain in &proof.chains {
         let mut previous = None;
         for header in &chain.headers {
@@ -119,20 +137,21 @@ fn headers<'a>(
                 header.cluster == cluster,
                 "block {index} belongs to another cluster"
             );
-            let follows = previous
-                .replace(header.digest())
-                .is_none_or(|digest| digest == header.previous);
+            let follows = previous.is_none_or(|digest| digest == header.previous);
             let ascends = headers.last_key_value().is_none_or(|(last, _)| *last < index);
             require!(
                 follows && ascends,
                 "block {index} does not follow the block before it"
             );
-            let mut recoveries = proof.recoveries.iter().map(|recovery| &recovery.0);
-            let is_abandoned =
-                recoveries.any(|at| at.block < index && index < at.cut.saturating_add(INDEX_GAP));
-            require!(!is_abandoned, "block {index} was abandoned by a recovery");
+            require!(
+                !is_abandoned(proof, index),
+                "block {index} was abandoned by a recovery"
+            );
+            previous = Some(header.digest());
             headers.insert(index, header);
         }
+
+        // Each header has the digest of the one before it, so the signatures of the last cover the chain.
         let Some(last) = chain.headers.last() else {
             return Err(Invalid("a chain has no headers".to_owned()));
         };
@@ -140,112 +159,155 @@ fn headers<'a>(
         let signers =
             signers.ok_or_else(|| Invalid(format!("a signature of block {} is invalid", last.index)))?;
         if !trust.certifies(&signers) {
-            unlinked.get_or_insert(last.index);
+            first_unlinked.get_or_insert(last.index);
         }
     }
-    Ok((headers, unlinked))
+
+    Ok(SignedBlocks {
+        headers,
+        as_of: proof.as_of,
+        first_unlinked,
+    })
 }
 
-fn epoch(
+/// Whether a block lies between the last one that a recovery kept and the index at which the log continued.
+/// Its signatures may be genuine, but it is no part of the cluster's history any more.
+fn is_abandoned(proof: &Proof, block: u64) -> bool {
+    proof
+        .recoveries
+        .iter()
+        .any(|Encoded(recovery)| recovery.block < block && block < recovery.cut.saturating_add(INDEX_GAP))
+}
+
+fn check_epochs(proof: &Proof, cluster: ClusterId, blocks: &SignedBlocks<'_>) -> Result<(), Invalid> {
+    // A repeated epoch would be charged twice.
+    require!(
+        proof.epochs.is_sorted_by(|one, next| one.epoch < next.epoch),
+        "its epochs are repeated or out of order"
+    );
+    let period = proof.period.range();
+    require!(
+        proof.caveats.epochs.keys().all(|epoch| period.contains(epoch)),
+        "it has a caveat outside the period"
+    );
+
+    for entry in &proof.epochs {
+        let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", entry.epoch));
+        check_epoch(proof, cluster, entry, blocks).map_err(in_epoch)?;
+    }
+    Ok(())
+}
+
+/// Checks that an epoch's clearing and seal belong to this bill, are signed, and cover the given content.
+fn check_epoch(
     proof: &Proof,
     cluster: ClusterId,
     entry: &EpochProof,
-    headers: &Headers<'_>,
+    blocks: &SignedBlocks<'_>,
 ) -> Result<(), Invalid> {
     require!(
         (proof.period.first..=proof.period.last).contains(&entry.epoch),
         "it is outside the period"
     );
+    let awaits_values = entry.pending == Some(Pending::Unmetered);
     require!(
-        entry.missing_meters.is_empty() || entry.pending == Some(Pending::Unmetered),
+        entry.missing_meters.is_empty() || awaits_values,
         "it names missing meters, but awaits no values"
     );
-    let in_block = |what: &str, leaf: Digest, path: &Path, block: u64| {
-        require!(block <= proof.as_of, "block {block} is newer than the bill");
-        let leads_to = |header: &&Header| path.root(&leaf, header.count.into()) == Some(header.root);
+
+    if let Some(cleared) = &entry.cleared {
+        let clearing = &cleared.clearing;
         require!(
-            headers.get(&block).is_some_and(leads_to),
-            "the {what} is not in a signed block {block}"
-        );
-        Ok(())
-    };
-    if let Some(Cleared {
-        clearing,
-        block,
-        path,
-        fills,
-    }) = entry.cleared.as_deref()
-    {
-        require!(
-            (clearing.cluster, clearing.epoch) == (cluster, entry.epoch),
+            clearing.cluster == cluster && clearing.epoch == entry.epoch,
             "the clearing belongs to another cluster or epoch"
         );
-        in_block("clearing", clearing.digest(), path, *block)?;
-        let are_own = match fills {
-            Fills::Own(own) => own.fill.asset == proof.asset && own.is_in(clearing),
-            Fills::All(all) => {
-                let leaves: Vec<Digest> = all.iter().map(Fill::digest).collect();
-                clearing.market == proof.asset && merkle::root(&leaves) == clearing.root
-            }
-        };
+        blocks.check_leaf("clearing", clearing.digest(), &cleared.path, cleared.block)?;
         require!(
-            are_own,
+            has_fills_of(cleared, &proof.asset),
             "the fills are not those that were cleared for this asset"
         );
     } else {
-        require!(
-            entry.pending != Some(Pending::Unmetered),
-            "its clearing is missing"
-        );
+        require!(!awaits_values, "its clearing is missing");
     }
-    let Some(Sealed {
-        seal,
-        block,
-        path,
-        statements,
-    }) = &entry.sealed
-    else {
+
+    let Some(sealed) = &entry.sealed else {
         require!(
             entry.pending.is_some() || entry.cleared.is_some(),
             "it has neither a seal nor a reason for lacking one"
         );
         return Ok(());
     };
-    let is_own = (seal.cluster, &seal.asset, seal.epoch) == (cluster, &proof.asset, entry.epoch);
-    require!(is_own, "the seal belongs to another cluster, asset or epoch");
-    in_block("seal", seal.digest(), path, *block)?;
-    let mut journal = Frontier::default();
-    statements
-        .iter()
-        .for_each(|statement| journal.push(statement.0.digest()));
-    let given = journal.len();
-    let sealed = seal.watermark;
+    let seal = &sealed.seal;
     require!(
-        given == sealed,
-        "there are {given} statements, but the seal covers {sealed}"
+        seal.cluster == cluster && seal.asset == proof.asset && seal.epoch == entry.epoch,
+        "the seal belongs to another cluster, asset or epoch"
+    );
+    blocks.check_leaf("seal", seal.digest(), &sealed.path, sealed.block)?;
+    check_statements(sealed)
+}
+
+/// Whether the fills are in the clearing, and are a member's own or, for the market itself, all of them.
+fn has_fills_of(Cleared { clearing, fills, .. }: &Cleared, asset: &AssetId) -> bool {
+    match fills {
+        Fills::Own(own) => own.fill.asset == *asset && own.is_in(clearing),
+        Fills::All(all) => {
+            let leaves: Vec<Digest> = all.iter().map(Fill::digest).collect();
+            clearing.market == *asset && merkle::root(&leaves) == clearing.root
+        }
+    }
+}
+
+/// Checks that the statements are the whole journal that the seal covers, unchanged and in order.
+fn check_statements(sealed: &Sealed) -> Result<(), Invalid> {
+    let mut journal = Frontier::default();
+    for statement in sealed.statements() {
+        journal.push(statement.digest());
+    }
+
+    let given = journal.len();
+    let covered = sealed.seal.watermark;
+    require!(
+        given == covered,
+        "there are {given} statements, but the seal covers {covered}"
     );
     require!(
-        journal.root() == seal.root,
+        journal.root() == sealed.seal.root,
         "the statements are not those that were sealed"
     );
     Ok(())
 }
 
+fn check_contracts(contracts: &[ContractProof], cluster: ClusterId) -> Result<(), Invalid> {
+    require!(
+        contracts.is_sorted_by(|one, next| one.terms().id < next.terms().id),
+        "its contracts are repeated or out of order"
+    );
+    for contract in contracts {
+        let in_contract = |Invalid(why)| Invalid(format!("contract {}: {why}", contract.terms().id));
+        check_agreement(contract, cluster).map_err(in_contract)?;
+    }
+    Ok(())
+}
+
 /// Checks that the proposal and the confirmation, if there are any, are signed and name the stored terms.
-fn agreement(contract: &ContractProof, cluster: ClusterId) -> Result<(), Invalid> {
-    let stored = &contract.terms.0;
-    let Some(proposal) = &contract.proposal else {
+///
+/// Any key passes here, since a proof doesn't show who may sign for an asset. The bill names the keys.
+fn check_agreement(contract: &ContractProof, cluster: ClusterId) -> Result<(), Invalid> {
+    let stored = contract.terms();
+    let Some(Encoded(proposal)) = &contract.proposal else {
         require!(
             contract.confirmation.is_none(),
             "it has a confirmation but no proposal"
         );
         return Ok(());
     };
-    require!(proposal.0.verify(cluster), "the proposal's signature is invalid");
+
+    require!(proposal.verify(cluster), "the proposal's signature is invalid");
     if contract.ppa.is_some() {
-        return replacement(contract, &proposal.0, cluster);
+        return check_replacement(contract, proposal, cluster);
     }
-    let Action::ProposeContract { terms, notice, .. } = &proposal.0.action else {
+
+    let Action::ProposeContract { terms, notice, .. } = &proposal.action else {
         return Err(Invalid("the proposal is another action".to_owned()));
     };
     // If a proposal has no `valid_from`, the ledger fills it in.
@@ -254,23 +316,28 @@ fn agreement(contract: &ContractProof, cluster: ClusterId) -> Result<(), Invalid
         ..terms.clone()
     };
     require!(dated == *stored, "other terms were proposed");
-    if let Some(confirmation) = &contract.confirmation {
+
+    if let Some(Encoded(confirmation)) = &contract.confirmation {
         require!(
-            confirmation.0.verify(cluster),
+            confirmation.verify(cluster),
             "the confirmation's signature is invalid"
         );
         let expected = Action::ConfirmContract {
             contract: stored.id.clone(),
             terms: stored.digest(*notice),
         };
-        require!(confirmation.0.action == expected, "other terms were confirmed");
+        require!(confirmation.action == expected, "other terms were confirmed");
     }
     Ok(())
 }
 
 /// Checks that two keys signed the replacement that made a later version.
-fn replacement(version: &ContractProof, proposal: &Envelope, cluster: ClusterId) -> Result<(), Invalid> {
-    let stored = &version.terms.0;
+fn check_replacement(
+    version: &ContractProof,
+    proposal: &Envelope,
+    cluster: ClusterId,
+) -> Result<(), Invalid> {
+    let stored = version.terms();
     let Action::ReplaceContract { replacement: signed } = &proposal.action else {
         return Err(Invalid("the proposal is another action".to_owned()));
     };
@@ -278,6 +345,7 @@ fn replacement(version: &ContractProof, proposal: &Envelope, cluster: ClusterId)
     let fits = (&signed.new_id, signed.price, signed.energy) == (&stored.id, stored.price, stored.energy)
         && signed.valid_from <= stored.valid_from;
     require!(fits, "other terms were proposed");
+
     let confirmation = version.confirmation.as_ref().map(|envelope| &envelope.0);
     let Some(confirmation) = confirmation.filter(|envelope| envelope.signer != proposal.signer) else {
         return Err(Invalid("only one side signed it".to_owned()));

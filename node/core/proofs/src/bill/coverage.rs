@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ledger::Statement;
 use ledger::market::Clearing;
 use ledger::model::estimate::Estimates;
 use ledger::model::statement::Kind;
@@ -9,9 +10,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::caveats::Reason;
-use super::check::{Invalid, require};
+use super::check::{Checked, Invalid, require};
 use super::period::Clock;
-use super::proof::{EpochProof, Pending, Proof, Sealed};
+use super::proof::{Encoded, EpochProof, Pending, Proof, Sealed};
 
 /// What is special about an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -105,20 +106,29 @@ pub(super) struct Span {
     pub(super) to: String,
 }
 
-fn spans(remarks: impl Iterator<Item = (u64, Remark)>, clock: &Clock) -> Vec<Span> {
-    let remarks: Vec<(u64, Remark)> = remarks.collect();
-    let runs = remarks.chunk_by(|a, b| (a.0 + 1, a.1) == *b);
-    let span = |run: &[(u64, Remark)]| {
-        let &(first, remark) = run.first()?;
-        let &(last, _) = run.last()?;
-        let from = clock.show(first);
-        let to = clock.show(last + 1);
+impl Span {
+    pub(super) fn epoch_count(&self) -> u64 {
+        self.last - self.first + 1
+    }
+}
+
+struct EpochRemark {
+    epoch: u64,
+    remark: Remark,
+}
+
+/// Joins neighbours in the list that have consecutive epochs and the same remark.
+fn spans(remarks: &[EpochRemark], clock: &Clock) -> Vec<Span> {
+    let runs = remarks.chunk_by(|one, next| next.epoch == one.epoch + 1 && next.remark == one.remark);
+    let span = |run: &[EpochRemark]| {
+        let first = run.first()?;
+        let last = run.last()?;
         Some(Span {
-            remark,
-            first,
-            last,
-            from,
-            to,
+            remark: first.remark,
+            first: first.epoch,
+            last: last.epoch,
+            from: clock.show(first.epoch),
+            to: clock.show(last.epoch + 1),
         })
     };
     runs.filter_map(span).collect()
@@ -139,49 +149,75 @@ fn sealed(entry: Option<&EpochProof>) -> Option<&Sealed> {
     entry?.sealed.as_ref()
 }
 
+fn statements(entry: Option<&EpochProof>) -> &[Encoded<Statement>] {
+    sealed(entry).map_or(&[], |sealed| &sealed.statements)
+}
+
 fn clearing(entry: Option<&EpochProof>) -> Option<&Clearing> {
     Some(&entry?.cleared.as_ref()?.clearing)
 }
 
 /// The epochs that are not fully covered, then those with deliveries under unbound terms, then those with estimates.
-pub(super) fn gaps(proof: &Proof, confirmed: bool, clock: &Clock) -> Vec<Span> {
-    let gap = |entry: Option<&EpochProof>| match entry.map(|entry| (entry.sealed.is_some(), entry.pending)) {
-        None => Some(Remark::Empty),
-        // A proof can't show that an epoch with fills has no seal; that takes the voters' confirmation.
-        Some((false, None)) if !confirmed => Some(Remark::Unbacked),
-        Some((_, None)) => None,
-        Some((_, Some(Pending::Unmetered))) => Some(Remark::Unbacked),
-        Some((false, _)) if clearing(entry).is_some() => Some(Remark::Unbacked),
-        Some((false, Some(Pending::Unsealed))) => Some(Remark::Unsealed),
-        Some((false, Some(Pending::Uncertified))) => Some(Remark::Uncertified),
-        Some((true, Some(Pending::Unsealed))) => Some(Remark::Late),
-        Some((true, Some(Pending::Uncertified))) => Some(Remark::UncertifiedCorrection),
+pub(super) fn remarks(proof: &Proof, checked: &Checked) -> Vec<Span> {
+    let mut remarks = Vec::new();
+    for (epoch, entry) in entries(proof) {
+        let caveat = proof.caveats.epochs.get(&epoch).copied();
+        if let Some(remark) = with_caveat(gap(entry, checked), caveat) {
+            remarks.push(EpochRemark { epoch, remark });
+        }
+    }
+
+    let mut remark_on_seals = |remark, applies: fn(&Sealed) -> bool| {
+        let affected = entries(proof).filter(|(_, entry)| sealed(*entry).is_some_and(applies));
+        remarks.extend(affected.map(|(epoch, _)| EpochRemark { epoch, remark }));
     };
-    let remark = |epoch: u64, entry| match (proof.caveats.epochs.get(&epoch), gap(entry)) {
+    if !checked.is_confirmed {
+        remark_on_seals(Remark::TermsUnbound, has_delivery);
+    }
+    remark_on_seals(Remark::Estimated, has_estimate);
+    spans(&remarks, &checked.clock)
+}
+
+/// What an epoch lacks according to the asset's own journal and fills.
+fn gap(entry: Option<&EpochProof>, checked: &Checked) -> Option<Remark> {
+    let Some(entry) = entry else {
+        return Some(Remark::Empty);
+    };
+    let is_sealed = entry.sealed.is_some();
+    match entry.pending {
+        // A proof can't show that an epoch with fills has no seal; that takes the voters' confirmation.
+        None if !is_sealed && !checked.is_confirmed => Some(Remark::Unbacked),
+        None => None,
+        Some(Pending::Unmetered) => Some(Remark::Unbacked),
+        Some(_) if !is_sealed && entry.cleared.is_some() => Some(Remark::Unbacked),
+        Some(Pending::Unsealed) if is_sealed => Some(Remark::Late),
+        Some(Pending::Unsealed) => Some(Remark::Unsealed),
+        Some(Pending::Uncertified) if is_sealed => Some(Remark::UncertifiedCorrection),
+        Some(Pending::Uncertified) => Some(Remark::Uncertified),
+    }
+}
+
+/// An epoch's one remark. A hold always shows, and other caveats only where the journal has nothing pending.
+fn with_caveat(gap: Option<Remark>, caveat: Option<Reason>) -> Option<Remark> {
+    match (caveat, gap) {
         (Some(Reason::Held), _) => Some(Remark::Held),
         (Some(Reason::PartnerHeld), _) => Some(Remark::PartnerHeld),
         (Some(Reason::Due), None) => Some(Remark::AwaitsReseal),
         (Some(Reason::Due), Some(Remark::Empty)) => Some(Remark::Unsealed),
         (Some(Reason::Unchecked), None | Some(Remark::Empty)) => Some(Remark::Unchecked),
-        (_, gap) => gap,
-    };
-    let trades = |sealed: &Sealed| {
-        let mut kinds = sealed.statements.iter().map(|statement| &statement.0.kind);
-        kinds.any(|kind| matches!(kind, Kind::Contract { .. }))
-    };
-    let gaps = entries(proof).filter_map(|(epoch, entry)| Some((epoch, remark(epoch, entry)?)));
-    let unbound = entries(proof).filter(|(_, entry)| !confirmed && sealed(*entry).is_some_and(trades));
-    let estimated = entries(proof).filter(|(_, entry)| sealed(*entry).is_some_and(has_estimate));
-    spans(
-        gaps.chain(unbound.map(|(epoch, _)| (epoch, Remark::TermsUnbound)))
-            .chain(estimated.map(|(epoch, _)| (epoch, Remark::Estimated))),
-        clock,
-    )
+        _ => gap,
+    }
+}
+
+fn has_delivery(sealed: &Sealed) -> bool {
+    sealed
+        .statements()
+        .any(|statement| matches!(statement.kind, Kind::Contract { .. }))
 }
 
 fn has_estimate(sealed: &Sealed) -> bool {
     let mut meters = BTreeMap::<_, Vec<_>>::new();
-    for statement in sealed.statements.iter().map(|statement| &statement.0) {
+    for statement in sealed.statements() {
         if let Some(meter) = statement.meter() {
             meters.entry(meter).or_default().push(statement);
         }
@@ -196,23 +232,25 @@ pub(super) fn corrected(earlier: &Proof, current: &Proof, clock: &Clock) -> Resu
     // A recovery may have discarded seals or clearings that the earlier bill included.
     let is_recovered = earlier.recoveries != current.recoveries;
     let mut changed = Vec::new();
-    for ((epoch, before), (_, now)) in entries(earlier).zip(entries(current)) {
-        let is_same_clearing = clearing(before) == clearing(now);
+    for ((epoch, before), (_, after)) in entries(earlier).zip(entries(current)) {
+        let is_same_clearing = clearing(before) == clearing(after);
         require!(
             is_recovered || is_same_clearing || clearing(before).is_none(),
             "epoch {epoch}: the earlier bill has a clearing that the new one lacks"
         );
-        let [before, now] =
-            [before, now].map(|entry| sealed(entry).map_or(&[][..], |sealed| &sealed.statements));
+        // A sealed prefix never changes (docs/reference/rules.md, "Invariants"), so a correction only
+        // appends.
         require!(
-            is_recovered || now.starts_with(before),
+            is_recovered || statements(after).starts_with(statements(before)),
             "epoch {epoch}: the earlier bill has sealed statements that the new one lacks"
         );
-        if before != now || !is_same_clearing {
-            changed.push((epoch, Remark::Corrected));
+
+        if statements(before) != statements(after) || !is_same_clearing {
+            let remark = Remark::Corrected;
+            changed.push(EpochRemark { epoch, remark });
         }
     }
-    Ok(spans(changed.into_iter(), clock))
+    Ok(spans(&changed, clock))
 }
 
 #[cfg(test)]

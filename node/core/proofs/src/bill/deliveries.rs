@@ -32,11 +32,11 @@ impl Proof {
             *amounts.entry(Account { counterparty, buys }).or_default() += amount;
         };
 
-        for (deal, [_, amount]) in figures.deals {
-            add(deal.counterparty, deal.buys, amount);
+        for (deal, charge) in figures.deals {
+            add(deal.counterparty, deal.buys, charge.amount_micro);
         }
-        for (line, [_, amount]) in figures.markets {
-            add(line.counterparty, line.buys, amount);
+        for (line, charge) in figures.markets {
+            add(line.counterparty, line.buys, charge.amount_micro);
         }
         Ok(amounts)
     }
@@ -67,11 +67,11 @@ impl Proof {
         let ppa_of = |id: &ContractId| {
             let found = self
                 .contracts
-                .binary_search_by(|contract| contract.terms.0.id.cmp(id));
+                .binary_search_by(|contract| contract.terms().id.cmp(id));
             self.contracts[found.ok()?].ppa.clone()
         };
         Ok(deals
-            .filter(|(_, [energy, _])| *energy != 0)
+            .filter(|(_, charge)| charge.energy_wh != 0)
             .map(|(deal, _)| ppa_of(&deal.contract).unwrap_or(deal.contract))
             .collect())
     }

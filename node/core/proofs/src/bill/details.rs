@@ -14,10 +14,23 @@ use super::proof::{EpochProof, Proof};
 /// A period's trades by local day. An epoch belongs to the day on which it begins.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Days {
-    /// The Wh bought and sold on each day on which an epoch begins.
-    pub(super) traded: BTreeMap<Date, [i128; 2]>,
-    /// The first and the last day on which each contract delivered.
-    pub(super) deliveries: BTreeMap<ContractId, (Date, Date)>,
+    /// Has every day on which an epoch begins.
+    pub(super) traded: BTreeMap<Date, DayEnergy>,
+    pub(super) deliveries: BTreeMap<ContractId, DeliveryDays>,
+}
+
+/// What the billed asset traded on one day.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct DayEnergy {
+    pub(super) bought_wh: i128,
+    pub(super) sold_wh: i128,
+}
+
+/// The first and the last day on which a contract delivered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct DeliveryDays {
+    pub(super) first: Date,
+    pub(super) last: Date,
 }
 
 impl Days {
@@ -27,17 +40,32 @@ impl Days {
         for day in proof.period.range().filter_map(|epoch| clock.day(epoch)) {
             days.traded.entry(day).or_default();
         }
+
         let day_of = |entry: &EpochProof| clock.day(entry.epoch.get());
         for entries in proof.epochs.chunk_by(|one, next| day_of(one) == day_of(next)) {
             let Some(day) = day_of(&entries[0]) else { continue };
             let figures = Figures::of_epochs(proof, entries)?;
+
             let traded = days.traded.entry(day).or_default();
-            for (line, [energy, _]) in figures.markets {
-                traded[usize::from(!line.buys)] += energy;
+            let mut add = |buys: bool, energy_wh: i128| {
+                if buys {
+                    traded.bought_wh += energy_wh;
+                } else {
+                    traded.sold_wh += energy_wh;
+                }
+            };
+            for (line, charge) in figures.markets {
+                add(line.buys, charge.energy_wh);
             }
-            for (deal, [energy, _]) in figures.deals.into_iter().filter(|(_, [energy, _])| *energy != 0) {
-                traded[usize::from(!deal.buys)] += energy;
-                days.deliveries.entry(deal.contract).or_insert((day, day)).1 = day;
+            for (deal, charge) in figures.deals {
+                if charge.energy_wh != 0 {
+                    add(deal.buys, charge.energy_wh);
+                    let only_today = DeliveryDays {
+                        first: day,
+                        last: day,
+                    };
+                    days.deliveries.entry(deal.contract).or_insert(only_today).last = day;
+                }
             }
         }
         Ok(days)

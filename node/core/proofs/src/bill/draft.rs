@@ -24,7 +24,10 @@ use super::proof::{
 const MOST_STATEMENTS: usize = 300_000;
 
 /// The maximum number of leaves whose trees are kept. Neighbouring epochs often share a block.
-const CACHED_LEAVES: usize = 100_000;
+const MAX_CACHED_LEAVES: usize = 100_000;
+
+/// The maximum number of trees that are kept.
+const MAX_CACHED_TREES: usize = 64;
 
 /// Up to this many unneeded headers are cheaper than another certificate.
 const BRIDGED_HEADERS: usize = 2;
@@ -60,8 +63,8 @@ impl Query {
     /// The epochs of the period in which the asset has a journal or may have fills, ascending.
     pub fn epochs(&self, ledger: &Ledger) -> Vec<Epoch> {
         let end = Epoch::new(self.period.last.get() + 1).ok();
-        let most = usize::try_from(self.period.epochs()).unwrap_or(usize::MAX);
-        let mut epochs = ledger.epochs_of(&self.asset, end, most);
+        let max_epochs = usize::try_from(self.period.epochs()).unwrap_or(usize::MAX);
+        let mut epochs = ledger.epochs_of(&self.asset, end, max_epochs);
         epochs.retain(|epoch| *epoch >= self.period.first);
         epochs.extend(ledger.fill_epochs(&self.asset, self.period.range()));
         epochs.sort_unstable();
@@ -144,7 +147,9 @@ pub struct Draft {
     pub query: Query,
     epochs: Vec<EpochProof>,
     contracts: BTreeSet<ContractId>,
-    statements: usize,
+    /// The number of statements and fills so far.
+    statement_count: usize,
+    /// By block index.
     trees: BTreeMap<u64, Tree>,
 }
 
@@ -154,7 +159,7 @@ impl Draft {
             query,
             epochs: Vec::new(),
             contracts: BTreeSet::new(),
-            statements: 0,
+            statement_count: 0,
             trees: BTreeMap::new(),
         }
     }
@@ -169,6 +174,7 @@ impl Draft {
         Ok(draft.finish(ledger).map(|proof| proof.with_caveats(caveats)))
     }
 
+    /// The newest seal that was certified as of the bill's block.
     fn certified<'a>(&self, seals: &'a [SealRecord]) -> Option<&'a SealRecord> {
         seals.iter().rfind(|record| record.index <= self.query.block)
     }
@@ -185,7 +191,10 @@ impl Draft {
         let leaves = self
             .lacks_leaves(&seals)
             .and_then(|block| ledger.block_leaves(block, epoch));
+
+        // One statement more than the limit lets `add` notice a journal that exceeds it.
         let page = ledger.journal_page(&self.query.asset, epoch, 0, MOST_STATEMENTS + 1);
+
         let record = ledger
             .clearings_in(epoch)
             .find(|record| self.query.has_traded(record));
@@ -198,6 +207,7 @@ impl Draft {
             let rows = resident.iter().flat_map(|resident| resident.rows());
             self.query.trade(ledger, record.clone(), leaves, rows)
         });
+
         Journal {
             epoch,
             trade,
@@ -216,48 +226,73 @@ impl Draft {
         if journal.statements.is_empty() && journal.seals.is_empty() && journal.trade.is_none() {
             return Ok(());
         }
+
         let cleared = journal.trade.as_ref().and_then(|trade| self.cleared(trade));
         let fills = cleared
             .as_ref()
             .map_or(0, |cleared| cleared.fills.as_slice().len());
-        self.statements += journal.statements.len() + fills;
-        if self.statements > MOST_STATEMENTS {
+        self.statement_count += journal.statements.len() + fills;
+        if self.statement_count > MOST_STATEMENTS {
             return Err(TooLarge(format!(
                 "a bill may have {MOST_STATEMENTS} statements and fills, and this one exceeds that in epoch {}",
                 journal.epoch
             )));
         }
-        let watermark = |record: &SealRecord| usize::try_from(record.seal.watermark).unwrap_or(usize::MAX);
-        let pending = match journal.seals.last() {
-            Some(newest) if newest.index > self.query.block => Some(Pending::Uncertified),
-            _ if journal.trade.is_some() && cleared.is_none() => Some(Pending::Uncertified),
-            _ if journal.trade.as_ref().is_some_and(|trade| !trade.is_metered) => Some(Pending::Unmetered),
-            newest if newest.map_or(0, watermark) < journal.statements.len() => Some(Pending::Unsealed),
-            _ => None,
+
+        let pending = self.pending(&journal, cleared.as_deref());
+        let sealed = self.add_seal(&journal.seals, journal.statements, &journal.leaves);
+        let missing_meters = match (pending, journal.trade) {
+            (Some(Pending::Unmetered), Some(trade)) => trade.missing_meters,
+            _ => Vec::new(),
         };
-        let sealed = self.certified(&journal.seals).map(|record| {
-            journal.statements.truncate(watermark(record));
-            for statement in &journal.statements {
-                if let Kind::Contract { contract, .. } = &statement.kind {
-                    self.contracts.insert(contract.clone());
-                }
-            }
-            Sealed {
-                seal: (*record.seal).clone(),
-                block: record.index,
-                path: self.tree(record.index, &journal.leaves).path(record.leaf),
-                statements: journal.statements.into_iter().map(Encoded).collect(),
-            }
-        });
-        let unmetered = journal.trade.filter(|_| pending == Some(Pending::Unmetered));
         self.epochs.push(EpochProof {
             epoch: journal.epoch,
             sealed,
             pending,
-            missing_meters: unmetered.map(|trade| trade.missing_meters).unwrap_or_default(),
+            missing_meters,
             cleared,
         });
         Ok(())
+    }
+
+    /// What a journal waits for. `cleared` is the certified clearing of its trade.
+    fn pending(&self, journal: &Journal, cleared: Option<&Cleared>) -> Option<Pending> {
+        let newest_seal = journal.seals.last();
+        let has_uncertified_seal = newest_seal.is_some_and(|record| record.index > self.query.block);
+        let has_uncertified_trade = journal.trade.is_some() && cleared.is_none();
+
+        if has_uncertified_seal || has_uncertified_trade {
+            Some(Pending::Uncertified)
+        } else if journal.trade.as_ref().is_some_and(|trade| !trade.is_metered) {
+            Some(Pending::Unmetered)
+        } else if newest_seal.map_or(0, watermark) < journal.statements.len() {
+            Some(Pending::Unsealed)
+        } else {
+            None
+        }
+    }
+
+    /// Returns the proof of a journal's newest certified seal, and notes the contracts that deliver in it.
+    fn add_seal(
+        &mut self,
+        seals: &[SealRecord],
+        mut statements: Vec<Statement>,
+        leaves: &[Digest],
+    ) -> Option<Sealed> {
+        let record = self.certified(seals)?;
+        statements.truncate(watermark(record));
+        for statement in &statements {
+            if let Kind::Contract { contract, .. } = &statement.kind {
+                self.contracts.insert(contract.clone());
+            }
+        }
+
+        Some(Sealed {
+            seal: (*record.seal).clone(),
+            block: record.index,
+            path: self.tree(record.index, leaves).path(record.leaf),
+            statements: statements.into_iter().map(Encoded).collect(),
+        })
     }
 
     /// The proof of the asset's fills, if their clearing is certified.
@@ -280,9 +315,10 @@ impl Draft {
         }))
     }
 
+    /// A block's tree. `leaves` may be empty if it is cached, so the cache is cleared only for a new block.
     fn tree(&mut self, block: u64, leaves: &[Digest]) -> &Tree {
-        let is_full =
-            self.trees.len() >= 64 || self.trees.values().map(Tree::leaves).sum::<usize>() > CACHED_LEAVES;
+        let is_full = self.trees.len() >= MAX_CACHED_TREES
+            || self.trees.values().map(Tree::leaves).sum::<usize>() > MAX_CACHED_LEAVES;
         if is_full && !self.trees.contains_key(&block) {
             self.trees.clear();
         }
@@ -291,25 +327,13 @@ impl Draft {
 
     /// Adds terms, headers and links. The proof has no confirmations yet. `None` before the genesis.
     pub fn finish(self, ledger: &Ledger) -> Option<Proof> {
-        let contract = |id: &ContractId| {
-            let (proposal, confirmation) =
-                match (ledger.access().agreement(id), ledger.version_signatures(id)) {
-                    (Some(agreement), _) => (Some(&agreement.proposal), agreement.confirmation.as_ref()),
-                    (None, Some((first, second))) => (Some(first), Some(second)),
-                    (None, None) => (None, None),
-                };
-            Some(ContractProof {
-                terms: Encoded(ledger.contract(id)?.terms.clone()),
-                ppa: Some(ledger.ppa(id)?.terms().id.clone()).filter(|ppa| ppa != id),
-                proposal: proposal.cloned().map(Encoded),
-                confirmation: confirmation.cloned().map(Encoded),
-            })
-        };
         let sealed = self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref());
         let cleared = self.epochs.iter().filter_map(|epoch| epoch.cleared.as_ref());
         let blocks = sealed
             .map(|sealed| sealed.block)
             .chain(cleared.map(|cleared| cleared.block));
+
+        let contracts = self.contracts.iter().filter_map(|id| contract_proof(ledger, id));
         let links = ledger.links();
         Some(Proof {
             format: FORMAT.to_owned(),
@@ -317,7 +341,7 @@ impl Draft {
             asset: self.query.asset,
             period: self.query.period,
             as_of: self.query.block,
-            contracts: self.contracts.iter().filter_map(contract).collect(),
+            contracts: contracts.collect(),
             chains: chains(ledger, blocks.collect()),
             epochs: self.epochs,
             caveats: Caveats::default(),
@@ -329,6 +353,25 @@ impl Draft {
     }
 }
 
+/// The number of statements that a seal covers.
+fn watermark(record: &SealRecord) -> usize {
+    usize::try_from(record.seal.watermark).unwrap_or(usize::MAX)
+}
+
+fn contract_proof(ledger: &Ledger, id: &ContractId) -> Option<ContractProof> {
+    let (proposal, confirmation) = match (ledger.access().agreement(id), ledger.version_signatures(id)) {
+        (Some(agreement), _) => (Some(&agreement.proposal), agreement.confirmation.as_ref()),
+        (None, Some((first, second))) => (Some(first), Some(second)),
+        (None, None) => (None, None),
+    };
+    Some(ContractProof {
+        terms: Encoded(ledger.contract(id)?.terms.clone()),
+        ppa: Some(ledger.ppa(id)?.terms().id.clone()).filter(|ppa| ppa != id),
+        proposal: proposal.cloned().map(Encoded),
+        confirmation: confirmation.cloned().map(Encoded),
+    })
+}
+
 /// Covers these certified blocks with few chains, each of which ends in a block with a quorum of its own.
 fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
     let has_quorum = |block: &Block| {
@@ -336,6 +379,7 @@ fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
             .voters
             .certified_by(&block.signatures.keys().copied().collect())
     };
+
     let mut chains = Vec::new();
     while let Some(first) = needed.pop_first() {
         let mut headers = Vec::new();
@@ -343,6 +387,8 @@ fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
             let index = block.header.index;
             headers.push(block.header.clone());
             needed.remove(&index);
+
+            // The chain goes on if another needed block is near, or if this one has no quorum of its own.
             let mut ahead = ledger.blocks(index + 1, BRIDGED_HEADERS + 1);
             if !ahead.any(|next| needed.contains(&next.header.index)) && has_quorum(block) {
                 let signatures = block.signatures.iter().filter_map(|(node, &signature)| {
@@ -360,21 +406,29 @@ fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
 
 /// All levels of a Merkle tree, from the leaves up. A node without a sibling moves up unchanged, which gives the tree of RFC 6962.
 #[derive(Debug)]
-struct Tree(Vec<Vec<Digest>>);
+struct Tree {
+    levels: Vec<Vec<Digest>>,
+}
 
 impl Tree {
     fn of(leaves: &[Digest]) -> Tree {
         let parent = |pair: &[Digest]| pair.get(1).map_or(pair[0], |right| merkle::node(&pair[0], right));
-        let above = |level: &Vec<Digest>| (level.len() > 1).then(|| level.chunks(2).map(parent).collect());
-        Tree(std::iter::successors(Some(leaves.iter().map(merkle::leaf).collect()), above).collect())
+        let mut levels: Vec<Vec<Digest>> = vec![leaves.iter().map(merkle::leaf).collect()];
+        while let Some(top) = levels.last()
+            && top.len() > 1
+        {
+            levels.push(top.chunks(2).map(parent).collect());
+        }
+        Tree { levels }
     }
 
     fn leaves(&self) -> usize {
-        self.0.first().map_or(0, Vec::len)
+        self.levels.first().map_or(0, Vec::len)
     }
 
     fn path(&self, leaf: u32) -> Path {
-        let levels = self.0.iter().enumerate();
+        // The leaf's ancestor has the index `leaf >> height`, and its sibling differs in the last bit.
+        let levels = self.levels.iter().enumerate();
         let siblings = levels.filter_map(|(height, level)| level.get((leaf as usize >> height) ^ 1));
         Path {
             leaf_index: leaf.into(),

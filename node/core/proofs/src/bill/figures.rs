@@ -1,6 +1,7 @@
 //! Sums a proof's statements per meter, contract and market, and checks each amount against its price.
 
 use std::collections::BTreeMap;
+use std::ops::SubAssign;
 
 use ledger::model::contract::{Direction, Terms};
 use ledger::model::statement::{Kind, MeterSide};
@@ -9,7 +10,8 @@ use ledger::{AssetId, ContractId, Label, MicroCurrency, Statement};
 
 use super::check::{Invalid, require};
 use super::market::{self, MarketLine};
-use super::proof::{EpochProof, Proof, Sealed};
+use super::proof::{ContractProof, EpochProof, Proof, Sealed};
+use super::sums::{Charge, MeterEnergy};
 
 /// A contract as the billed asset sees it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,15 +22,14 @@ pub(super) struct Deal {
     pub(super) price: MicroCurrency,
 }
 
-/// The sums of a period, in watt-hours and millionths of the currency.
+/// The sums of a period. Amounts are what the billed asset pays.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Figures {
-    /// Drawn and fed in, by meter and label.
-    pub(super) meters: BTreeMap<(AssetId, Label), [i128; 2]>,
-    /// The energy, and the amount that the asset pays.
-    pub(super) deals: BTreeMap<Deal, [i128; 2]>,
-    /// The energy and the amount of fills and imbalance.
-    pub(super) markets: BTreeMap<MarketLine, [i128; 2]>,
+    /// By meter and label.
+    pub(super) meters: BTreeMap<(AssetId, Label), MeterEnergy>,
+    pub(super) deals: BTreeMap<Deal, Charge>,
+    /// Fills and imbalance.
+    pub(super) markets: BTreeMap<MarketLine, Charge>,
 }
 
 impl Figures {
@@ -44,73 +45,86 @@ impl Figures {
 
     /// The figures of some of its epochs.
     pub(super) fn of_epochs(proof: &Proof, epochs: &[EpochProof]) -> Result<Figures, Invalid> {
-        let terms = proof.contracts.iter().map(|contract| &contract.terms.0);
+        let terms = proof.contracts.iter().map(ContractProof::terms);
         let terms: BTreeMap<&ContractId, &Terms> = terms.map(|terms| (&terms.id, terms)).collect();
+
         let mut figures = Figures::default();
         for entry in epochs {
             let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", entry.epoch));
             if let Some(sealed) = &entry.sealed {
-                figures.add(sealed, &terms).map_err(in_epoch)?;
+                figures.add_seal(sealed, &terms).map_err(in_epoch)?;
             }
             market::add(&mut figures.markets, &proof.asset, entry).map_err(in_epoch)?;
         }
         Ok(figures)
     }
 
-    fn add(&mut self, sealed: &Sealed, terms: &BTreeMap<&ContractId, &Terms>) -> Result<(), Invalid> {
-        let mut delivered: BTreeMap<&ContractId, [i128; 2]> = BTreeMap::new();
-        for statement in sealed.statements.iter().map(|statement| &statement.0) {
-            let (from, to, energy) = delivery(statement);
+    fn add_seal(&mut self, sealed: &Sealed, terms: &BTreeMap<&ContractId, &Terms>) -> Result<(), Invalid> {
+        let mut epoch_totals: BTreeMap<&ContractId, Charge> = BTreeMap::new();
+        for statement in sealed.statements() {
             match &statement.kind {
+                // A mark only says whether a value is estimated, and is no line of the bill.
                 Kind::Metered { label, .. } if estimate::is_mark(label.as_str(), statement.energy.get()) => {}
-                Kind::Metered { meter, label } => {
-                    let meter = if *meter == MeterSide::From {
-                        &statement.from
-                    } else {
-                        &statement.to
-                    };
-                    let sums = self.meters.entry((meter.clone(), label.clone())).or_default();
-                    sums[usize::from(meter == from)] += energy;
-                }
+                Kind::Metered { meter, label } => self.add_metered(statement, *meter, label),
                 Kind::Contract { contract, value } => {
-                    let terms = terms.get(contract);
-                    let terms = terms
-                        .ok_or_else(|| Invalid(format!("the terms of contract {contract} are missing")))?;
-                    let parties = match terms.direction {
-                        Direction::To => (&terms.asset, &terms.partner),
-                        Direction::From => (&terms.partner, &terms.asset),
+                    let Some(terms) = terms.get(contract) else {
+                        return Err(Invalid(format!("the terms of contract {contract} are missing")));
                     };
-                    require!(
-                        (from, to) == parties,
-                        "contract {contract} has other parties or another direction"
-                    );
-                    // Rules 1 round each statement, and rules 2 the epoch's total so far.
-                    let so_far = delivered.entry(contract).or_default();
-                    let [all_energy, all_value] = match sealed.seal.standing {
-                        None => [energy, value.wide()],
-                        Some(_) => [so_far[0] + energy, so_far[1] + value.wide()],
+                    let delivery = Delivery::of(statement);
+                    let charge = Charge {
+                        energy_wh: delivery.energy_wh,
+                        amount_micro: value.wide(),
                     };
-                    *so_far = [all_energy, all_value];
-                    let fits = merit_order::value(terms, all_energy) == all_value;
-                    require!(
-                        fits,
-                        "the amount of contract {contract} is not its price times the energy"
-                    );
-                    let buys = *to == sealed.seal.asset;
-                    let deal = Deal {
-                        contract: contract.clone(),
-                        counterparty: if buys { from.clone() } else { to.clone() },
-                        buys,
-                        price: terms.price,
-                    };
-                    let sums = self.deals.entry(deal).or_default();
-                    sums[0] += energy;
-                    sums[1] += if buys { value.wide() } else { -value.wide() };
+
+                    // Rules 1 round each statement, and later rules the epoch's total so far. Only the seals
+                    // of later rules have a `standing`.
+                    let rounded = epoch_totals.entry(contract).or_default();
+                    if sealed.seal.standing.is_some() {
+                        *rounded += charge;
+                    } else {
+                        *rounded = charge;
+                    }
+                    check_terms(terms, &delivery, *rounded)?;
+                    self.add_delivery(&sealed.seal.asset, terms, &delivery, charge);
                 }
+                // Residuals, closings and counters cost nothing, and `market::add` prices a market's
+                // deliveries.
                 Kind::Residual | Kind::Closing { .. } | Kind::Counter { .. } | Kind::Market { .. } => {}
             }
         }
         Ok(())
+    }
+
+    fn add_metered(&mut self, statement: &Statement, side: MeterSide, label: &Label) {
+        let meter = match side {
+            MeterSide::From => &statement.from,
+            MeterSide::To => &statement.to,
+        };
+        let delivery = Delivery::of(statement);
+
+        let sums = self.meters.entry((meter.clone(), label.clone())).or_default();
+        if meter == delivery.from {
+            sums.fed_in_wh += delivery.energy_wh;
+        } else {
+            sums.drawn_wh += delivery.energy_wh;
+        }
+    }
+
+    /// Adds a delivery, whose `charge` is what its buyer pays, to the bill of `asset`.
+    fn add_delivery(&mut self, asset: &AssetId, terms: &Terms, delivery: &Delivery<'_>, mut charge: Charge) {
+        let buys = delivery.to == asset;
+        let counterparty = if buys { delivery.from } else { delivery.to };
+        if !buys {
+            charge.amount_micro = -charge.amount_micro;
+        }
+
+        let deal = Deal {
+            contract: terms.id.clone(),
+            counterparty: counterparty.clone(),
+            buys,
+            price: terms.price,
+        };
+        *self.deals.entry(deal).or_default() += charge;
     }
 
     /// The difference from the earlier figures.
@@ -128,9 +142,27 @@ impl Figures {
     }
 }
 
+/// Checks that a delivery goes from the contract's seller to its buyer, and that `rounded` has its price.
+fn check_terms(terms: &Terms, delivery: &Delivery<'_>, rounded: Charge) -> Result<(), Invalid> {
+    let contract = &terms.id;
+    let (seller, buyer) = match terms.direction {
+        Direction::To => (&terms.asset, &terms.partner),
+        Direction::From => (&terms.partner, &terms.asset),
+    };
+    require!(
+        delivery.from == seller && delivery.to == buyer,
+        "contract {contract} has other parties or another direction"
+    );
+    require!(
+        merit_order::value(terms, rounded.energy_wh) == rounded.amount_micro,
+        "the amount of contract {contract} is not its price times the energy"
+    );
+    Ok(())
+}
+
 /// The sum of some lines' amounts.
-pub(super) fn amount<K>(lines: &BTreeMap<K, [i128; 2]>) -> i128 {
-    lines.values().map(|[_, amount]| amount).sum()
+pub(super) fn amount<K>(lines: &BTreeMap<K, Charge>) -> i128 {
+    lines.values().map(|charge| charge.amount_micro).sum()
 }
 
 /// Rounds millionths to hundredths, with halves away from zero.
@@ -138,24 +170,42 @@ pub(super) fn cents(amount: i128) -> i128 {
     (amount + 5_000 * amount.signum()) / 10_000
 }
 
-/// The sender, receiver and energy. A reversal is a negative delivery in the original direction.
-fn delivery(statement: &Statement) -> (&AssetId, &AssetId, i128) {
-    if statement.back {
-        (&statement.to, &statement.from, -statement.energy.wide())
-    } else {
-        (&statement.from, &statement.to, statement.energy.wide())
+/// A statement's energy in its original direction, in which a reversal is negative.
+struct Delivery<'a> {
+    from: &'a AssetId,
+    to: &'a AssetId,
+    energy_wh: i128,
+}
+
+impl Delivery<'_> {
+    fn of(statement: &Statement) -> Delivery<'_> {
+        let Statement { from, to, energy, .. } = statement;
+        if statement.back {
+            Delivery {
+                from: to,
+                to: from,
+                energy_wh: -energy.wide(),
+            }
+        } else {
+            Delivery {
+                from,
+                to,
+                energy_wh: energy.wide(),
+            }
+        }
     }
 }
 
-fn difference<K: Clone + Ord>(
-    now: &BTreeMap<K, [i128; 2]>,
-    earlier: &BTreeMap<K, [i128; 2]>,
-) -> BTreeMap<K, [i128; 2]> {
-    let mut changes = now.clone();
-    for (key, [first, second]) in earlier {
-        let change = changes.entry(key.clone()).or_default();
-        *change = [change[0] - first, change[1] - second];
+/// The lines that have changed, each with its change.
+fn difference<K, Sums>(current: &BTreeMap<K, Sums>, earlier: &BTreeMap<K, Sums>) -> BTreeMap<K, Sums>
+where
+    K: Clone + Ord,
+    Sums: Copy + Default + PartialEq + SubAssign,
+{
+    let mut changes = current.clone();
+    for (key, sums) in earlier {
+        *changes.entry(key.clone()).or_default() -= *sums;
     }
-    changes.retain(|_, change| *change != [0, 0]);
+    changes.retain(|_, change| *change != Sums::default());
     changes
 }

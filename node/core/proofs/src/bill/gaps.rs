@@ -10,16 +10,16 @@ use ledger::{AssetId, Epoch};
 use super::proof::Proof;
 
 /// The maximum number of meters that the warning names.
-const NAMED: usize = 10;
+const MAX_NAMED_METERS: usize = 10;
 
 impl Proof {
     /// A warning that names the meters without a value in some sealed epochs, if there are any.
     pub fn meter_gaps(&self) -> Option<String> {
         let mut metered: BTreeMap<&AssetId, BTreeSet<Epoch>> = BTreeMap::new();
         let mut epochs = BTreeSet::new();
-        for sealed in self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref()) {
+        for sealed in self.seals() {
             epochs.insert(sealed.seal.epoch);
-            for statement in sealed.statements.iter().map(|statement| &statement.0) {
+            for statement in sealed.statements() {
                 if let Kind::Metered { meter, .. } = &statement.kind {
                     let meter = match meter {
                         MeterSide::From => &statement.from,
@@ -29,6 +29,7 @@ impl Proof {
                 }
             }
         }
+
         let clock = self.period.clock(self.genesis.epoch_ms).ok()?;
         let mut gaps = metered.iter().filter_map(|(meter, with_value)| {
             let first = clock.show(epochs.difference(with_value).next()?.get());
@@ -38,13 +39,16 @@ impl Proof {
                 "meter {meter} has no value in {lacking} of {all} sealed epochs, first at {first}"
             ))
         });
-        let mut named: Vec<String> = gaps.by_ref().take(NAMED).collect();
-        if let more @ 1.. = gaps.count() {
-            named.push(format!("{more} more have gaps"));
+
+        let mut named: Vec<String> = gaps.by_ref().take(MAX_NAMED_METERS).collect();
+        if named.is_empty() {
+            return None;
         }
-        (!named.is_empty()).then(|| {
-            named.join("; ")
-                + ". The bill counts these as 0, and can't show gaps in its counterparties' meters"
-        })
+        let unnamed = gaps.count();
+        if unnamed > 0 {
+            named.push(format!("{unnamed} more have gaps"));
+        }
+        let named = named.join("; ");
+        Some(named + ". The bill counts these as 0, and can't show gaps in its counterparties' meters")
     }
 }

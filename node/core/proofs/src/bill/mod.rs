@@ -5,6 +5,43 @@
 //! ```
 //!
 //! A [`Bill`] can only be computed from a [`Proof`], so a node, `gridseal bill` and `gridseal verify` show the same figures.
+//!
+//! # What `gridseal verify` proves
+//!
+//! The verifier trusts its own copy of the genesis, and that no quorum of the cluster's voters, present or
+//! former, signs what is false. It doesn't trust the sender, and contacts no node. [`Bill::verify`], in
+//! `verify.rs`, establishes the following:
+//!
+//! 1. **The signers are the cluster's voters.** Their keys are in the genesis, or the proof's endorsements
+//!    and recoveries lead to them from there ([`ledger::query::trust`]).
+//! 2. **The energy is what the cluster sealed.** A seal has the Merkle root of the asset's statements in one
+//!    epoch, and a clearing that of a market's fills. Each of them is in a block that a quorum certified
+//!    ([`check`]).
+//! 3. **The amounts follow from it.** Each is the contract's price times the energy ([`figures`]), or follows
+//!    from a clearing ([`market`]). Where a proof has the parties' signatures, they are of the same terms.
+//!    A proof has no totals, so all sums are computed here.
+//!
+//! That still lets a sender leave out an epoch, or use a seal that has since been replaced. Nor do seals
+//! contain the contracts' terms. So each voter assembles the proof from its own ledger ([`draft`]), and signs
+//! its [reference](Proof::reference). If a quorum did, the bill [is confirmed](Bill::is_confirmed):
+//!
+//! 4. **Nothing is missing or outdated** as of the block that the bill names, and the terms are the ledger's.
+//!
+//! [`Bill::verify`] also returns a bill that is unconfirmed, or not [final](Bill::is_final) because an epoch
+//! still awaits a seal or a certificate ([`coverage`]). The command refuses the first unless it is given
+//! `--allow-unconfirmed`, and the second only with `--strict`. It also adds a last step:
+//!
+//! 5. **Each document is this bill.** The bill is rendered again, and compared apart from line endings.
+//!
+//! # What it doesn't prove
+//!
+//! - That the meters told the truth, or that all of them reported. A missing value counts as 0 ([`gaps`]).
+//! - That no later correction exists. Even a final bill can be corrected, and a sender can make a bill as of
+//!   an older block.
+//! - That a contract's signers had the right to sign it, or that the energy was allocated by the rules. The
+//!   voters vouch for both, and `gridseal audit` checks them by replaying the log.
+//! - That corrections start from the bill that the recipient received, unless `--since` names its proof.
+//! - What a seller adds to its invoice, such as VAT, a fee and a bank account ([`ppa_invoice`]).
 
 mod caveats;
 mod check;
@@ -23,8 +60,10 @@ pub mod ppa_invoice;
 mod proof;
 mod render;
 mod summary;
+mod sums;
 #[cfg(test)]
 mod tests;
+mod verify;
 
 #[doc(hidden)]
 pub use caveats::{Caveats, Reason, is_of_community};

@@ -31,11 +31,7 @@ impl Bill {
             .find(|signers| !signers.is_quorum);
         if self.unlinked_block.is_some() || lacking.is_some_and(|signers| signers.has_unlinked) {
             Some(Unconfirmed::Unlinked)
-        } else if self
-            .corrections
-            .as_ref()
-            .is_some_and(|corrections| !corrections.earlier_confirmed)
-        {
+        } else if self.corrects_unconfirmed() {
             Some(Unconfirmed::Earlier)
         } else {
             lacking.map(|signers| Unconfirmed::TooFew(&signers.nodes))

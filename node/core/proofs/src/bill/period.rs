@@ -1,5 +1,7 @@
 //! The period of a bill: the epochs that begin within a month or a range of local time.
 
+use std::ops::Range;
+
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
@@ -56,18 +58,18 @@ impl Period {
         epoch_ms: u64,
     ) -> Result<Period, PeriodError> {
         let zone = time_zone(zone)?;
-        let (field, first, end) = match (month, from, to) {
+        // `field` is the parameter that is blamed if the range as a whole is wrong.
+        let (field, epochs) = match (month, from, to) {
             (Some(month), None, None) => {
-                let edges = month_edges(month, &zone, epoch_ms);
-                let (first, end) =
-                    edges.ok_or_else(|| expected("month", "a month such as 2026-11, from 1970 on"))?;
-                ("month", first, end)
+                let epochs = month_epochs(month, &zone, epoch_ms)
+                    .ok_or_else(|| expected("month", "a month such as 2026-11, from 1970 on"))?;
+                ("month", epochs)
             }
-            (None, Some(from), Some(to)) => (
-                "to",
-                edge("from", from, &zone, epoch_ms)?,
-                edge("to", to, &zone, epoch_ms)?,
-            ),
+            (None, Some(from), Some(to)) => {
+                let first = edge("from", from, &zone, epoch_ms)?;
+                let end = edge("to", to, &zone, epoch_ms)?;
+                ("to", first..end)
+            }
             (None, Some(_), None) => return Err(expected("to", "the end of the range that `from` begins")),
             (None, None, Some(_)) => return Err(expected("from", "the start of the range that `to` ends")),
             _ => {
@@ -77,10 +79,12 @@ impl Period {
                 ));
             }
         };
-        let last = end.checked_sub(1).and_then(|last| Epoch::new(last).ok());
-        let (Ok(first), Some(last)) = (Epoch::new(first), last) else {
+
+        let last = epochs.end.checked_sub(1).and_then(|last| Epoch::new(last).ok());
+        let (Ok(first), Some(last)) = (Epoch::new(epochs.start), last) else {
             return Err(expected(field, "a range of epochs from 0 to 2^40 - 1"));
         };
+
         let zone = zone.iana_name().unwrap_or_default().to_owned();
         let period = Period { first, last, zone };
         match period.clock(epoch_ms) {
@@ -108,7 +112,7 @@ impl Period {
 
     /// The numbers of its epochs.
     #[doc(hidden)]
-    pub fn range(&self) -> std::ops::Range<u64> {
+    pub fn range(&self) -> Range<u64> {
         self.first.get()..self.last.get() + 1
     }
 
@@ -137,34 +141,48 @@ impl Period {
 /// The first epoch that begins at this moment or later.
 fn epoch_from(time: Timestamp, epoch_ms: u64) -> Option<u64> {
     let ms = u64::try_from(time.as_millisecond()).ok()?;
-    (epoch_ms > 0).then(|| ms.div_ceil(epoch_ms))
+    if epoch_ms == 0 {
+        return None;
+    }
+    Some(ms.div_ceil(epoch_ms))
 }
 
 fn epoch_of_day(day: Date, zone: &TimeZone, epoch_ms: u64) -> Option<u64> {
     epoch_from(day.to_zoned_datetime(zone.clone()).ok()?.timestamp(), epoch_ms)
 }
 
-fn month_edges(month: &str, zone: &TimeZone, epoch_ms: u64) -> Option<(u64, u64)> {
-    let first: Date = format!("{month}-01").parse().ok().filter(|_| month.len() == 7)?;
+fn month_epochs(month: &str, zone: &TimeZone, epoch_ms: u64) -> Option<Range<u64>> {
+    if month.len() != "2026-11".len() {
+        return None;
+    }
+    let first: Date = format!("{month}-01").parse().ok()?;
     let next = first.last_of_month().tomorrow().ok()?;
-    epoch_of_day(first, zone, epoch_ms).zip(epoch_of_day(next, zone, epoch_ms))
+    Some(epoch_of_day(first, zone, epoch_ms)?..epoch_of_day(next, zone, epoch_ms)?)
 }
 
 /// For `from` the first epoch of the period, for `to` the first one after it.
 fn edge(field: &'static str, text: &str, zone: &TimeZone, epoch_ms: u64) -> Result<u64, PeriodError> {
     let is_end = field == "to";
     let epoch = if let Ok(epoch) = text.parse::<u64>() {
-        // 20261130 would be an epoch in the year 2547.
+        // As a quarter-hour, 20261130 would be in the year 2547, so it is refused as a mistyped date.
+        // With epochs of less than five minutes, it may be meant as an epoch.
         let is_date = text.len() == 8 && text.starts_with("20") && text.parse::<Date>().is_ok();
-        epoch
-            .checked_add(u64::from(is_end))
-            .filter(|_| !is_date || epoch_ms < 300_000)
-    } else if let (Ok(day), 10) = (text.parse::<Date>(), text.len()) {
+        if is_date && epoch_ms >= 300_000 {
+            None
+        } else {
+            epoch.checked_add(u64::from(is_end))
+        }
+    } else if text.len() == "2026-11-01".len()
+        && let Ok(day) = text.parse::<Date>()
+    {
         let day = if is_end { day.tomorrow().ok() } else { Some(day) };
         day.and_then(|day| epoch_of_day(day, zone, epoch_ms))
     } else if let Ok(time) = text.parse::<Timestamp>() {
         epoch_from(time, epoch_ms)
-    } else if let Some(time) = text.parse::<DateTime>().ok().filter(|_| !text.contains('[')) {
+    } else if !text.contains('[')
+        && let Ok(time) = text.parse::<DateTime>()
+    {
+        // This is a time in `zone`. The parser would ignore another zone in brackets, so that is refused.
         let time = zone.to_ambiguous_timestamp(time).unambiguous().map_err(|_| {
             expected(
                 field,
@@ -175,6 +193,7 @@ fn edge(field: &'static str, text: &str, zone: &TimeZone, epoch_ms: u64) -> Resu
     } else {
         None
     };
+
     epoch.ok_or_else(|| {
         expected(
             field,

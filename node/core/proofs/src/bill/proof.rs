@@ -1,4 +1,6 @@
 //! The proof file: JSON, with canonical bytes in base64url where the ledger has no JSON form.
+//!
+//! Everything in it is the sender's claim until [`Bill::verify`](super::Bill::verify) has checked it.
 
 use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::digest::digest;
@@ -74,6 +76,7 @@ pub struct Since {
     pub current: Option<Proof>,
 }
 
+/// The evidence for one epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct EpochProof {
@@ -92,6 +95,7 @@ pub(super) struct EpochProof {
     pub(super) cleared: Option<Box<Cleared>>,
 }
 
+/// A clearing, with the Merkle path from it to the root of its block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Cleared {
@@ -119,6 +123,7 @@ impl Fills {
     }
 }
 
+/// A seal, with the Merkle path from it to the root of its block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Sealed {
@@ -129,6 +134,13 @@ pub(super) struct Sealed {
     pub(super) statements: Vec<Encoded<Statement>>,
 }
 
+impl Sealed {
+    pub(super) fn statements(&self) -> impl Iterator<Item = &Statement> {
+        self.statements.iter().map(|Encoded(statement)| statement)
+    }
+}
+
+/// What an epoch still waits for. The numbers are part of the [reference](Proof::reference).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Pending {
@@ -140,6 +152,7 @@ pub(super) enum Pending {
     Unmetered = 3,
 }
 
+/// A contract's terms, with the signed requests that made it. It has none if a single key created it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ContractProof {
@@ -153,6 +166,12 @@ pub(super) struct ContractProof {
     pub(super) confirmation: Option<Encoded<Envelope>>,
 }
 
+impl ContractProof {
+    pub(super) fn terms(&self) -> &Terms {
+        &self.terms.0
+    }
+}
+
 /// Consecutive headers, and the signatures of the last one, which cover them all.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -161,6 +180,7 @@ pub(super) struct Chain {
     pub(super) signatures: Vec<Signed>,
 }
 
+/// A voter's key and its signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[doc(hidden)]
@@ -197,10 +217,12 @@ impl Proof {
     /// The sealed statements of its own period.
     #[doc(hidden)]
     pub fn statements(&self) -> impl Iterator<Item = &Statement> {
-        let sealed = self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref());
-        sealed
-            .flat_map(|sealed| &sealed.statements)
-            .map(|statement| &statement.0)
+        self.seals().flat_map(Sealed::statements)
+    }
+
+    /// The certified seals of its own period.
+    pub(super) fn seals(&self) -> impl Iterator<Item = &Sealed> {
+        self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref())
     }
 
     /// The clearings of its own period.
@@ -263,22 +285,27 @@ impl Proof {
     /// A warning if the `earlier` bill carried corrections for a period that this one doesn't compare.
     pub fn unfollowed_corrections(&self, earlier: &Proof) -> Option<String> {
         let period = &earlier.corrected()?.period;
-        (period.range() != self.period.range()).then(|| {
-            format!(
-                "the earlier bill also corrected epochs {0} to {1}, and this one lacks any later change in them or in older periods; \
-                 `gridseal bill` with --from {0} --to {1} and the same --since bills those epochs' changes",
-                period.first, period.last
-            )
-        })
+        if period.range() == self.period.range() {
+            return None;
+        }
+        Some(format!(
+            "the earlier bill also corrected epochs {0} to {1}, and this one lacks any later change in them or in older periods; \
+             `gridseal bill` with --from {0} --to {1} and the same --since bills those epochs' changes",
+            period.first, period.last
+        ))
     }
 
+    /// Sets the caveats, and the format that the proof then needs.
     #[doc(hidden)]
     pub fn with_caveats(mut self, caveats: Caveats) -> Proof {
         self.caveats = caveats;
-        let is_unpriced = |contract: &ContractProof| contract.terms.0.price.wide() == 0;
+
+        // A community's contracts have the price 0, because its own invoices charge the real prices.
+        let is_unpriced = |contract: &ContractProof| contract.terms().price.wide() == 0;
         self.caveats.study |= is_of_community(self.asset.as_str())
             && !self.contracts.is_empty()
             && self.contracts.iter().all(is_unpriced);
+
         self.format = self.expected_format().to_owned();
         self
     }
@@ -287,6 +314,7 @@ impl Proof {
         self.contracts.iter().any(|contract| contract.ppa.is_some())
     }
 
+    /// The oldest format that has all of the proof's content, so that as many verifiers as possible read it.
     pub(super) fn expected_format(&self) -> &'static str {
         if self.has_versions() {
             FORMAT_WITH_VERSIONS
@@ -315,6 +343,9 @@ impl Proof {
 
     /// The digest of what the voters confirm: that these are the asset's newest seals and all its clearings of the period,
     /// and these its contracts' terms.
+    ///
+    /// It covers statements and fills through the digests of their seals and clearings. It leaves out
+    /// `since`, whose proofs have references of their own.
     pub fn reference(&self) -> Digest {
         let mut out = Encoder::new();
         self.genesis.cluster().encode(&mut out);
@@ -324,6 +355,7 @@ impl Proof {
         self.period.last.encode(&mut out);
         out.text(&self.period.zone);
         self.as_of.encode(&mut out);
+
         out.count(self.epochs.len());
         for epoch in &self.epochs {
             epoch.epoch.encode(&mut out);
@@ -331,13 +363,16 @@ impl Proof {
             seal.encode(&mut out);
             out.byte(epoch.pending.map_or(0, |pending| pending as u8));
         }
+
         out.count(self.contracts.len());
         for contract in &self.contracts {
-            contract.terms.0.encode(&mut out);
+            contract.terms().encode(&mut out);
             for envelope in [&contract.proposal, &contract.confirmation] {
                 out.optional(envelope.as_ref().map(|envelope| &envelope.0));
             }
         }
+
+        // These parts are left out if they are empty, so a proof of an earlier format keeps its reference.
         if !self.caveats.is_empty() || self.has_fills() {
             self.caveats.encode(&mut out);
         }
@@ -345,20 +380,22 @@ impl Proof {
             clearing.digest().encode(&mut out);
         }
         if self.missing_meters().next().is_some() {
-            self.epochs
-                .iter()
-                .for_each(|epoch| epoch.missing_meters.encode(&mut out));
+            for epoch in &self.epochs {
+                epoch.missing_meters.encode(&mut out);
+            }
         }
+
         let reference = digest("bill", out.as_bytes());
         if !self.has_versions() {
             return reference;
         }
+
         // The parts above are optional, so more bytes behind them could be mistaken for one of them.
         let mut out = Encoder::new();
         reference.encode(&mut out);
-        self.contracts
-            .iter()
-            .for_each(|contract| contract.ppa.encode(&mut out));
+        for contract in &self.contracts {
+            contract.ppa.encode(&mut out);
+        }
         digest("bill-versions", out.as_bytes())
     }
 }

@@ -1,23 +1,20 @@
 //! The bill: everything that is shown, computed from a proof. Figures are exact decimal strings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use billing::money::decimal;
+use ledger::Envelope;
 use ledger::crypto::jws::base64url;
 use ledger::query::trust::Trust;
-use ledger::{Envelope, Genesis};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::caveats::is_of_community;
-use super::check::{Checked, Invalid, check, require};
+use super::check::Checked;
 use super::coverage::{self, Remark, Span};
 use super::details::{Days, Signers};
-use super::figures::{Figures, amount, cents};
-use super::proof::{ContractProof, Encoded, Proof, Since};
-
-/// The maximum number of missing meters that a bill names.
-const MOST_METERS: usize = 16;
+use super::figures::{Figures, amount};
+use super::proof::{ContractProof, Encoded, EpochProof, Proof};
 
 /// A bill. Amounts are what the asset pays; negative ones it receives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -48,8 +45,9 @@ pub struct Bill {
     /// Set if the asset certifies a study, whose prices its contracts lack.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) study: bool,
+    // Set if the proof has caveats or fills, which no bill of release 0.2.0 had.
     #[serde(skip)]
-    must_show_finality: bool,
+    pub(super) must_show_finality: bool,
     #[serde(skip)]
     pub(super) days: Days,
     /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
@@ -160,94 +158,6 @@ pub(super) struct ContractSigners {
 }
 
 impl Bill {
-    /// Computes the bill of a proof, trusting the genesis in it. Its signers need not be linked to that genesis.
-    ///
-    /// # Errors
-    /// The first part of the proof that fails.
-    pub fn of(proof: &Proof) -> Result<Bill, Invalid> {
-        let since = proof.since.as_deref();
-        let others = since
-            .into_iter()
-            .flat_map(|since| [Some(&since.earlier), since.current.as_ref()]);
-        let mut links = proof.links();
-        let mut has_fills = proof.has_fills();
-        // Merge the proofs' endorsements, since a later one may link the earlier bill's signers to the genesis.
-        for other in others.flatten() {
-            let fits = (&other.genesis, &other.asset) == (&proof.genesis, &proof.asset);
-            require!(fits, "the earlier bill belongs to another asset or cluster");
-            require!(
-                other.since.is_none(),
-                "the earlier bill has corrections of its own"
-            );
-            has_fills |= other.has_fills();
-            let more = other.links();
-            links.endorsements.extend(more.endorsements);
-            links.recoveries.extend(more.recoveries);
-        }
-        let trust = Trust::of(&proof.genesis, &links).map_err(|error| Invalid(error.to_string()))?;
-        let checked = check(proof, &trust)?;
-        let figures = Figures::of(proof)?;
-        let periods = std::iter::once(proof).chain(proof.corrected());
-        let missing_meters: BTreeSet<_> = periods.flat_map(Proof::missing_meters).collect();
-        let mut bill = Bill {
-            asset_id: proof.asset.to_string(),
-            cluster: proof.genesis.cluster().to_string(),
-            generation: proof.lineage().number(),
-            period: Part::of(proof, &trust, &checked, &figures),
-            corrections: None,
-            days: Days::of(proof, &checked.clock)?,
-            due: String::new(),
-            due_rounded: String::new(),
-            is_final: None,
-            held_partners: proof
-                .caveats
-                .held_partners
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
-            missing_meters: missing_meters
-                .into_iter()
-                .take(MOST_METERS)
-                .map(ToString::to_string)
-                .collect(),
-            // Fills are owed, whatever type an operator gives its asset.
-            study: proof.caveats.study && !has_fills,
-            must_show_finality: !proof.caveats.is_empty() || has_fills,
-            confirmed: checked.confirmed,
-            unlinked_block: checked.unlinked,
-            signatures: proof.contracts.iter().map(ContractSigners::of).collect(),
-        };
-        let due = match since {
-            None => figures.amount(),
-            Some(since) if since.current.is_none() => bill.correct(proof, since, &trust)?,
-            Some(since) => figures.amount() + bill.correct(proof, since, &trust)?,
-        };
-        bill.is_final = Some(bill.is_final());
-        if !bill.study {
-            bill.due = decimal(due, 6);
-            bill.due_rounded = decimal(cents(due), 2);
-        }
-        Ok(bill)
-    }
-
-    /// Computes the bill of a proof, trusting nothing but the verifier's own genesis.
-    ///
-    /// # Errors
-    /// The first part of the proof that fails.
-    pub fn verify(proof: &Proof, genesis: &Genesis) -> Result<Bill, Invalid> {
-        let own = genesis.cluster();
-        let named = proof.genesis.cluster();
-        require!(
-            own == named,
-            "it belongs to cluster {named}, but the genesis belongs to cluster {own}"
-        );
-        let bill = Bill::of(proof)?;
-        match bill.unlinked_block {
-            None => Ok(bill),
-            Some(block) => Err(Invalid(unlinked(block))),
-        }
-    }
-
     /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
     pub fn is_confirmed(&self) -> bool {
         self.confirmed
@@ -268,6 +178,7 @@ impl Bill {
         if reasons.is_empty() {
             return None;
         }
+
         for (what, ids) in [
             ("held partners", &self.held_partners),
             ("missing meters", &self.missing_meters),
@@ -283,10 +194,10 @@ impl Bill {
     /// How many epochs the node had no time to check, if nothing else keeps the bill from being final. It continues with the next request.
     pub fn only_unchecked(&self) -> Option<u64> {
         let unfinished = self.unfinished();
-        unfinished
-            .get(&Remark::Unchecked)
-            .copied()
-            .filter(|_| unfinished.len() == 1)
+        if unfinished.len() > 1 {
+            return None;
+        }
+        unfinished.get(&Remark::Unchecked).copied()
     }
 
     /// Whether a seal of the period lacks the signatures of a quorum.
@@ -313,7 +224,7 @@ impl Bill {
         let mut counts = BTreeMap::new();
         for span in self.period.remarks.iter().chain(corrected) {
             if span.remark.prevents_finality() {
-                *counts.entry(span.remark).or_default() += span.last - span.first + 1;
+                *counts.entry(span.remark).or_default() += span.epoch_count();
             }
         }
         counts
@@ -321,12 +232,15 @@ impl Bill {
 
     /// The reason why the bill has no amount due; `None` if it has one.
     pub fn why_no_amount(&self) -> Option<&'static str> {
-        if self.study && is_of_community(&self.asset_id) {
+        if !self.study {
+            return None;
+        }
+        if is_of_community(&self.asset_id) {
             return Some(
                 "this asset belongs to a community, whose prices its contracts lack; `gridseal community bill` makes its invoice",
             );
         }
-        self.study.then_some(
+        Some(
             "this asset certifies the energy of a study, and its contracts lack the study's prices; the amounts are in the study's \
              certified_bills.csv",
         )
@@ -334,7 +248,10 @@ impl Bill {
 
     /// The bill as release 0.2.0 wrote it, which didn't say whether it is final; `None` if that release can't have made its proof.
     pub fn without_finality(&self) -> Option<Bill> {
-        (!self.must_show_finality).then(|| Bill {
+        if self.must_show_finality {
+            return None;
+        }
+        Some(Bill {
             is_final: None,
             ..self.clone()
         })
@@ -342,78 +259,33 @@ impl Bill {
 
     /// Why the proof would fail a verification, or be unconfirmed, in the fixed words of the text, CSV and HTML.
     pub fn warning(&self) -> Option<String> {
-        let unconfirmed = || {
-            if self
-                .corrections
-                .as_ref()
-                .is_some_and(|corrections| !corrections.earlier_confirmed)
-            {
-                return "no quorum of voters confirmed the earlier bill; the corrections are right only if its reference is that of the \
-                        bill you received"
-                    .to_owned();
-            }
+        if let Some(block) = self.unlinked_block {
+            return Some(unlinked(block));
+        }
+        if self.confirmed {
+            return None;
+        }
+
+        let warning = if self.corrects_unconfirmed() {
+            "no quorum of voters confirmed the earlier bill; the corrections are right only if its reference is that of the \
+             bill you received"
+        } else {
             "no quorum of voters confirmed this bill, so its terms are not bound and seals may be missing or outdated; make it again \
              when more nodes run this release, and after a change of members or keys run `gridseal member endorse` first"
-                .to_owned()
         };
-        let unlinked = self.unlinked_block.map(unlinked);
-        unlinked.or_else(|| (!self.confirmed).then(unconfirmed))
+        Some(warning.to_owned())
     }
 
-    /// Adds the corrections, and returns their amount.
-    fn correct(&mut self, proof: &Proof, since: &Since, trust: &Trust) -> Result<i128, Invalid> {
-        let earlier = &since.earlier;
-        let current = since.current.as_ref().unwrap_or(proof);
-        let range = |proof: &Proof| (proof.period.first, proof.period.last);
-        let is_apart = earlier.period.last < proof.period.first || proof.period.last < earlier.period.first;
-        require!(
-            range(earlier) == range(current) && is_apart == since.current.is_some(),
-            "the earlier bill's period must be the same as this one, or not overlap it"
-        );
-        let in_earlier = |Invalid(why)| Invalid(format!("the earlier bill: {why}"));
-        let before = check(earlier, trust).map_err(in_earlier)?;
-        let billed = Figures::of(earlier).map_err(in_earlier)?;
-        let is_older = earlier.recoveries != current.recoveries || earlier.as_of <= current.as_of;
-        require!(is_older, "the earlier bill is newer than this one");
-        let now = check(current, trust)?;
-        let change = Figures::of(current)?.minus(&billed);
-        let mut changes = Part::of(current, trust, &now, &change);
-        // The bill's main section already lists these gaps.
-        changes.remarks.retain(|_| is_apart);
-        changes
-            .remarks
-            .extend(coverage::corrected(earlier, current, &now.clock)?);
-        // Epochs dropped from an unconfirmed earlier proof would show as corrections.
-        self.confirmed &= now.confirmed && before.confirmed;
-        self.must_show_finality |= !current.caveats.is_empty();
-        self.held_partners
-            .extend(current.caveats.held_partners.iter().map(ToString::to_string));
-        self.held_partners.sort();
-        self.held_partners.dedup();
-        self.unlinked_block = self.unlinked_block.or(now.unlinked).or(before.unlinked);
-        let is_changed = |signers: &ContractSigners| {
-            change
-                .deals
-                .keys()
-                .any(|deal| deal.contract.as_str() == signers.contract_id)
-        };
-        let signers = current.contracts.iter().map(ContractSigners::of);
-        self.signatures.extend(signers.filter(is_changed));
-        self.signatures.sort();
-        self.signatures.dedup();
-        self.corrections = Some(Corrections {
-            earlier_reference: before.reference.to_string(),
-            earlier_block: earlier.as_of,
-            earlier_amount: decimal(billed.amount(), 6),
-            earlier_confirmed: before.confirmed,
-            same_period: !is_apart,
-            changes,
-        });
-        Ok(change.amount())
+    /// Whether the bill corrects an earlier one that no quorum confirmed.
+    pub(super) fn corrects_unconfirmed(&self) -> bool {
+        self.corrections
+            .as_ref()
+            .is_some_and(|corrections| !corrections.earlier_confirmed)
     }
 }
 
-fn unlinked(block: u64) -> String {
+/// The message for a block whose signers aren't trusted.
+pub(super) fn unlinked(block: u64) -> String {
     format!(
         "the signers of block {block} are no quorum of voters that can be linked to the genesis; after a change of members or keys, \
          the admins run `gridseal member endorse`, and then the bill is made again"
@@ -421,57 +293,57 @@ fn unlinked(block: u64) -> String {
 }
 
 impl Part {
-    fn of(proof: &Proof, trust: &Trust, checked: &Checked, figures: &Figures) -> Part {
+    /// Formats `figures`, which are those of the checked proof, or their changes since an earlier one.
+    pub(super) fn of(proof: &Proof, trust: &Trust, checked: &Checked, figures: &Figures) -> Part {
         let kwh = |wh: i128| decimal(wh, 3);
-        let total = |column: usize| kwh(figures.meters.values().map(|sums| sums[column]).sum());
-        let metered = figures.meters.iter().map(|((meter, label), sums)| Metered {
+        let metered = figures.meters.iter().map(|((meter, label), energy)| Metered {
             meter_id: meter.to_string(),
             label: label.to_string(),
-            drawn_kwh: kwh(sums[0]),
-            fed_in_kwh: kwh(sums[1]),
+            drawn_kwh: kwh(energy.drawn_wh),
+            fed_in_kwh: kwh(energy.fed_in_wh),
         });
-        let contracts = figures.deals.iter().map(|(deal, [energy, amount])| Traded {
+        let contracts = figures.deals.iter().map(|(deal, charge)| Traded {
             contract_id: deal.contract.to_string(),
             direction: if deal.buys { "bought" } else { "sold" },
             counterparty: deal.counterparty.to_string(),
-            energy_kwh: kwh(*energy),
+            energy_kwh: kwh(charge.energy_wh),
             price_per_kwh: decimal(deal.price.wide(), 6),
-            amount: decimal(*amount, 6),
+            amount: decimal(charge.amount_micro, 6),
         });
-        let markets = figures
-            .markets
-            .iter()
-            .map(|(line, [energy, amount])| MarketTrade {
-                market_id: line.market.to_string(),
-                kind: if line.is_imbalance { "imbalance" } else { "fills" },
-                direction: if line.buys { "bought" } else { "sold" },
-                counterparty: line.counterparty.to_string(),
-                energy_kwh: kwh(*energy),
-                mean_price_per_kwh: line.mean_price(*energy, *amount).map(|price| decimal(price, 6)),
-                amount: decimal(*amount, 6),
-            });
+        let markets = figures.markets.iter().map(|(line, charge)| MarketTrade {
+            market_id: line.market.to_string(),
+            kind: line.kind(),
+            direction: if line.buys { "bought" } else { "sold" },
+            counterparty: line.counterparty.to_string(),
+            energy_kwh: kwh(charge.energy_wh),
+            mean_price_per_kwh: line.mean_price(*charge).map(|price| decimal(price, 6)),
+            amount: decimal(charge.amount_micro, 6),
+        });
+
+        // An epoch with fills may rightly have no seal, but only the voters' confirmation shows that.
+        let is_covered = |entry: &&EpochProof| {
+            entry.pending.is_none()
+                && !proof.caveats.contains(entry.epoch)
+                && (entry.sealed.is_some() || checked.is_confirmed)
+        };
+
         Part {
             from: checked.clock.show(proof.period.first.get()),
             to: checked.clock.show(proof.period.last.get() + 1),
             zone: proof.period.zone.clone(),
             epochs: proof.period.epochs(),
-            covered: proof
-                .epochs
-                .iter()
-                .filter(|entry| entry.pending.is_none() && !proof.caveats.contains(entry.epoch))
-                .filter(|entry| entry.sealed.is_some() || checked.confirmed)
-                .count(),
+            covered: proof.epochs.iter().filter(is_covered).count(),
             as_of_block: proof.as_of,
             reference: checked.reference.to_string(),
             metered: metered.collect(),
-            drawn_kwh: total(0),
-            fed_in_kwh: total(1),
+            drawn_kwh: kwh(figures.meters.values().map(|energy| energy.drawn_wh).sum()),
+            fed_in_kwh: kwh(figures.meters.values().map(|energy| energy.fed_in_wh).sum()),
             contracts: contracts.collect(),
             markets: markets.collect(),
             contracts_amount: decimal(amount(&figures.deals), 6),
             markets_amount: decimal(amount(&figures.markets), 6),
             amount: decimal(figures.amount(), 6),
-            remarks: coverage::gaps(proof, checked.confirmed, &checked.clock),
+            remarks: coverage::remarks(proof, checked),
             figures: figures.clone(),
             signers: Signers::of(proof, trust),
         }
@@ -479,10 +351,10 @@ impl Part {
 }
 
 impl ContractSigners {
-    fn of(contract: &ContractProof) -> ContractSigners {
-        let signer = |envelope: &Encoded<Envelope>| base64url(&envelope.0.signer.0);
+    pub(super) fn of(contract: &ContractProof) -> ContractSigners {
+        let signer = |Encoded(envelope): &Encoded<Envelope>| base64url(&envelope.signer.0);
         ContractSigners {
-            contract_id: contract.terms.0.id.to_string(),
+            contract_id: contract.terms().id.to_string(),
             proposed_by: contract.proposal.as_ref().map(signer),
             confirmed_by: contract.confirmation.as_ref().map(signer),
         }

@@ -1,6 +1,6 @@
 //! An invoice's days as stacked bars: drawn energy upwards, and fed-in energy downwards.
 
-use billing::Day;
+use billing::{Day, Energy};
 
 use super::kwh;
 use crate::bill::render::frame::{Frame, HEIGHT, LEFT, TOP, WIDTH};
@@ -14,50 +14,72 @@ const SERIES: [(&str, &str); 4] = [
     ("to the grid", "#f6d9a8"),
 ];
 
+/// The part of a bar that shows one series.
+struct Segment {
+    top_wh: i64,
+    height_wh: i64,
+}
+
+/// A day's energy without negative figures, which a bar can't show.
+fn shown(day: &Day) -> Energy {
+    let mut energy = day.energy;
+    energy.from_community = energy.from_community.max(0);
+    energy.from_grid = energy.from_grid.max(0);
+    energy.to_community = energy.to_community.max(0);
+    energy.to_grid = energy.to_grid.max(0);
+    energy
+}
+
+/// A day's bar in the order of [`SERIES`]. The community's segments touch the axis.
+fn segments(day: &Day) -> [Segment; 4] {
+    let energy = shown(day);
+    let segment = |top_wh, height_wh| Segment { top_wh, height_wh };
+    [
+        segment(energy.from_community, energy.from_community),
+        segment(energy.from_community + energy.from_grid, energy.from_grid),
+        segment(0, energy.to_community),
+        segment(-energy.to_community, energy.to_grid),
+    ]
+}
+
 /// Renders the chart, or an empty string if no energy flowed.
 pub(super) fn svg(days: &[Day]) -> String {
-    let parts = |Day { energy, .. }: &Day| {
-        [
-            energy.from_community,
-            energy.from_grid,
-            energy.to_community,
-            energy.to_grid,
-        ]
-        .map(|wh| wh.max(0))
-    };
-    let most = |first: usize| {
-        days.iter()
-            .map(parts)
-            .map(|wh| wh[first] + wh[first + 1])
-            .max()
-            .unwrap_or(0)
-    };
-    let drawn = most(0);
-    let fed_in = most(2);
-    let Some(frame) = Frame::new(drawn.into(), fed_in.into()) else {
+    let mut max_drawn_wh = 0;
+    let mut max_fed_in_wh = 0;
+    for energy in days.iter().map(shown) {
+        max_drawn_wh = max_drawn_wh.max(energy.from_community + energy.from_grid);
+        max_fed_in_wh = max_fed_in_wh.max(energy.to_community + energy.to_grid);
+    }
+    let Some(frame) = Frame::new(max_drawn_wh.into(), max_fed_in_wh.into()) else {
         return String::new();
     };
     let y = |wh: i64| frame.y(wh.into());
-    let mut out = frame.open(&SERIES[..if fed_in > 0 { 4 } else { 2 }]);
+    let series_count = if max_fed_in_wh > 0 { 4 } else { 2 };
+    let mut out = frame.open(&SERIES[..series_count]);
+
+    // No bar is wider than those of a week.
     let slot = WIDTH / i64::try_from(days.len().max(7)).unwrap_or(WIDTH);
     for (day, place) in days.iter().zip(0_i64..) {
         let middle = LEFT + place * slot + slot / 2;
-        let wh = parts(day);
-        let tops = [wh[0], wh[0] + wh[1], 0, -wh[2]];
-        for (((name, colour), top), wh) in SERIES.into_iter().zip(tops).zip(wh).filter(|(_, wh)| *wh > 0) {
+        for ((name, colour), Segment { top_wh, height_wh }) in SERIES.into_iter().zip(segments(day)) {
+            if height_wh == 0 {
+                continue;
+            }
             out += &format!(
                 "<path d=\"M{middle} {}V{}\" stroke=\"{colour}\" stroke-width=\"{}\"><title>{}: {} kWh {name}</title></path>\n",
-                y(top),
-                y(top - wh),
+                y(top_wh),
+                y(top_wh - height_wh),
                 slot * 3 / 4,
                 escape(&day.date),
-                kwh(wh)
+                kwh(height_wh)
             );
         }
+
+        let day_of_month = day.date.get("2026-11-".len()..).unwrap_or_default();
         out += &format!(
             "<text x=\"{middle}\" y=\"{}\" text-anchor=\"middle\">{}</text>\n",
             TOP + HEIGHT + 15,
-            escape(day.date.get(8..).unwrap_or_default().trim_start_matches('0'))
+            escape(day_of_month.trim_start_matches('0'))
         );
     }
     out + "</svg>\n"

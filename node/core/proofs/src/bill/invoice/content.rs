@@ -2,12 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use billing::{Correction, Entry, Invoice, Item, Line, Month};
+use billing::{Correction, Entry, Invoice, Item, Line, Month, Vat};
 use jiff::civil::Date;
 
 use super::{Letterhead, amount, kwh, money};
 use crate::bill::render::layout::{Block, row, table};
 use crate::bill::render::words::{day_range, short};
+
+/// Whether a run has recorded the invoice.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    Draft,
+    Final,
+}
 
 pub(super) fn month_name(month: Month) -> String {
     month.first_day().strftime("%B %Y").to_string()
@@ -25,60 +32,16 @@ fn percent(millionths: i64) -> String {
 }
 
 /// The period, the items and the total.
-pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, is_draft: bool) -> Vec<Block> {
-    let Invoice {
-        currency,
-        member,
-        total,
-        ..
-    } = invoice;
-    let period = match invoice.days.first().zip(invoice.days.last()) {
-        Some((first, last)) => days(&first.date, &last.date),
-        None => format!("{}, corrections only", month_name(invoice.month)),
-    };
-    let mut facts = format!("Period: {period} · Member: {member} · Currency: {currency}");
-    if !letterhead.date.is_empty() {
-        facts += &format!(" · Issued: {}", letterhead.date);
-    }
-    let money = |units| amount(units, invoice.decimals());
-    let mut rows = match &invoice.details {
-        Some(details) => {
-            let months = details.entries.chunk_by(|one, other| one.month == other.month);
-            months
-                .flat_map(|entries| month_rows(invoice, entries, letterhead))
-                .collect()
-        }
-        None => rows_v1(invoice, letterhead),
-    };
-    let mut add = |text: &str, units: i64| rows.push(row([text, "", "", "", &money(units)]));
-    if invoice.rounding != 0 {
-        add("Rounding", invoice.rounding);
-    }
-    add("Total", *total);
-    let result = match total {
-        _ if is_draft => format!(
-            "Draft, not for payment. The total so far is {} {currency}.",
-            money(*total)
-        ),
-        0 => "There is nothing to pay.".to_owned(),
-        1.. => format!("You pay {} {currency}.", money(*total)),
-        _ => format!("You receive {} {currency}.", money(total.saturating_neg())),
-    };
-    let mut blocks = vec![
-        Block::Paragraph(facts),
-        table(&["Item", "kWh", "Net price", "VAT", "Amount"], 1, rows),
-        Block::Strong(result),
-    ];
-    if let Some(details) = invoice
-        .details
-        .as_ref()
-        .filter(|details| !details.meters.is_empty())
+pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, stage: Stage) -> Vec<Block> {
+    let mut blocks = vec![Block::Paragraph(facts(invoice, letterhead))];
+    if let Some(details) = &invoice.details
+        && !details.meters.is_empty()
     {
-        blocks.insert(
-            1,
-            Block::Paragraph(format!("Meter: {}", details.meters.join(", "))),
-        );
+        blocks.push(Block::Paragraph(format!("Meter: {}", details.meters.join(", "))));
     }
+    blocks.push(items(invoice, letterhead));
+    blocks.push(Block::Strong(result(invoice, stage)));
+
     if invoice.entries().iter().any(|entry| entry.line.item.is_sale()) {
         blocks.push(Block::Paragraph(
             "Self-billing: we issue this document on your behalf for what you sold.".to_owned(),
@@ -90,9 +53,11 @@ pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, is_draft: bool
         ));
     }
     blocks.extend(letterhead.vat_notes.iter().cloned().map(Block::Paragraph));
-    if !is_draft {
-        let payment = letterhead.payment.iter().filter(|_| *total > 0);
-        blocks.extend(payment.cloned().map(Block::Paragraph));
+
+    if stage == Stage::Final {
+        if invoice.total > 0 {
+            blocks.extend(letterhead.payment.iter().cloned().map(Block::Paragraph));
+        }
         if !letterhead.iban.is_empty() {
             blocks.push(Block::Paragraph(format!("Your account: {}", letterhead.iban)));
         }
@@ -100,21 +65,71 @@ pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, is_draft: bool
     blocks
 }
 
+fn facts(invoice: &Invoice, letterhead: &Letterhead) -> String {
+    let period = match invoice.days.first().zip(invoice.days.last()) {
+        Some((first, last)) => days(&first.date, &last.date),
+        None => format!("{}, corrections only", month_name(invoice.month)),
+    };
+    let mut facts = format!(
+        "Period: {period} · Member: {} · Currency: {}",
+        invoice.member, invoice.currency
+    );
+    if !letterhead.date.is_empty() {
+        facts += &format!(" · Issued: {}", letterhead.date);
+    }
+    facts
+}
+
+fn items(invoice: &Invoice, letterhead: &Letterhead) -> Block {
+    let mut rows = match &invoice.details {
+        Some(details) => {
+            let months = details.entries.chunk_by(|one, other| one.month == other.month);
+            months
+                .flat_map(|entries| month_rows(invoice, entries, letterhead))
+                .collect()
+        }
+        None => rows_v1(invoice, letterhead),
+    };
+
+    if invoice.rounding != 0 {
+        rows.push(amount_row(
+            "Rounding",
+            &amount(invoice.rounding, invoice.decimals()),
+        ));
+    }
+    rows.push(amount_row("Total", &amount(invoice.total, invoice.decimals())));
+    table(&["Item", "kWh", "Net price", "VAT", "Amount"], 1, rows)
+}
+
+/// A row of the items that has only a text and an amount.
+fn amount_row(text: &str, amount: &str) -> Vec<String> {
+    row([text, "", "", "", amount])
+}
+
+/// The sentence that says who pays.
+fn result(invoice: &Invoice, stage: Stage) -> String {
+    let sum = |units| format!("{} {}", amount(units, invoice.decimals()), invoice.currency);
+    match (stage, invoice.total) {
+        (Stage::Draft, total) => format!("Draft, not for payment. The total so far is {}.", sum(total)),
+        (Stage::Final, 0) => "There is nothing to pay.".to_owned(),
+        (Stage::Final, total @ 1..) => format!("You pay {}.", sum(total)),
+        (Stage::Final, total) => format!("You receive {}.", sum(total.saturating_neg())),
+    }
+}
+
+/// The items of a run of version 1, which has two decimals, and one sum for each corrected month.
 fn rows_v1(invoice: &Invoice, letterhead: &Letterhead) -> Vec<Vec<String>> {
     let mut rows: Vec<_> = invoice
         .lines
         .iter()
         .map(|line| item(line, letterhead, 2).into())
         .collect();
-    let mut add = |text: &str, cents: i64| rows.push(row([text, "", "", "", &money(cents)]));
     for vat in &invoice.vat {
-        add(
-            &format!("VAT of {} on {}", percent(vat.rate), money(vat.base)),
-            vat.amount,
-        );
+        let text = format!("VAT of {} on {}", percent(vat.rate), money(vat.base));
+        rows.push(amount_row(&text, &money(vat.amount)));
     }
     for correction in &invoice.corrections {
-        add(&corrected(correction), correction.amount);
+        rows.push(amount_row(&corrected(correction), &money(correction.amount)));
     }
     rows
 }
@@ -122,21 +137,20 @@ fn rows_v1(invoice: &Invoice, letterhead: &Letterhead) -> Vec<Vec<String>> {
 /// The entries of one month, and their VAT. Those of an earlier month come below a heading.
 fn month_rows(invoice: &Invoice, entries: &[Entry], letterhead: &Letterhead) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
-    let mut groups = BTreeMap::<_, [i64; 2]>::new();
-    let decimals = invoice.decimals();
     let Entry { month, amends, .. } = &entries[0];
     let is_correction = *month != invoice.month;
     if is_correction {
-        let amends = amends
-            .as_ref()
-            .map_or("not billed to you before".to_owned(), |number| {
-                format!("amending no. {number}")
-            });
+        let amends = match amends {
+            Some(number) => format!("amending no. {number}"),
+            None => "not billed to you before".to_owned(),
+        };
         let heading = format!("Correction for {}, {amends}:", month_name(*month));
-        rows.push(row([&heading, "", "", "", ""]));
+        rows.push(amount_row(&heading, ""));
     }
+
     for entry in entries {
-        let [text, mut energy, mut price, rate, net] = item(&entry.line, letterhead, decimals);
+        let [text, mut energy, mut price, rate, net] = item(&entry.line, letterhead, invoice.decimals());
+        // These figures are stored as 0, which is not their value.
         if entry.is_withheld {
             energy.clear();
         }
@@ -145,26 +159,35 @@ fn month_rows(invoice: &Invoice, entries: &[Entry], letterhead: &Letterhead) -> 
         }
         let text = format!("{text}, {}", days(&entry.first_day, &entry.last_day));
         rows.push(vec![text, energy, price, rate, net]);
-        if entry.line.vat_rate != 0 || entry.vat != 0 {
-            let [base, vat] = groups.entry(entry.line.vat_group()).or_default();
-            *base += entry.line.amount;
-            *vat += entry.vat;
-        }
     }
-    for ((is_sale, rate), sums) in groups {
-        let [base, vat] = sums.map(|units| amount(units, decimals));
-        let sales = if is_sale { "your sales of " } else { "" };
-        rows.push(row([
-            &format!("VAT of {} on {sales}{base}", percent(rate)),
-            "",
-            "",
-            "",
-            &vat,
-        ]));
-    }
+
+    rows.extend(vat_rows(entries, invoice.decimals()));
     rows
 }
 
+/// A row for each [VAT group](Line::vat_group) of these entries.
+fn vat_rows(entries: &[Entry], decimals: u32) -> impl Iterator<Item = Vec<String>> {
+    let mut groups = BTreeMap::<_, Vat>::new();
+    for entry in entries {
+        if entry.line.vat_rate != 0 || entry.vat != 0 {
+            let vat = groups.entry(entry.line.vat_group()).or_default();
+            vat.base += entry.line.amount;
+            vat.amount += entry.vat;
+        }
+    }
+
+    groups.into_iter().map(move |((is_sale, rate), vat)| {
+        let sales = if is_sale { "your sales of " } else { "" };
+        let text = format!(
+            "VAT of {} on {sales}{}",
+            percent(rate),
+            amount(vat.base, decimals)
+        );
+        amount_row(&text, &amount(vat.amount, decimals))
+    })
+}
+
+/// A line's cells: its text, energy, price, VAT rate and net amount.
 fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
     let id = line.partner.as_deref().unwrap_or_default();
     let partner = letterhead.partners.get(id).map_or(id, String::as_str);
@@ -176,15 +199,15 @@ fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
         Item::DifferenceBought | Item::DifferenceSold => format!("Price difference agreed with {partner}"),
         Item::MonthlyFee => "Membership fee for the period".to_owned(),
     };
+
     let (energy, unit) = match line.item {
         Item::MonthlyFee => (String::new(), "month"),
         _ => (kwh(line.energy), "kWh"),
     };
     let price = if line.is_mean_price {
-        format!(
-            "on average {} per {unit}",
-            short(line.price / 100 + line.price % 100 / 50, 4, 4)
-        )
+        // Rounds millionths to four decimals, with halves away from zero.
+        let rounded = line.price / 100 + line.price % 100 / 50;
+        format!("on average {} per {unit}", short(rounded, 4, 4))
     } else {
         format!("{} per {unit}", short(line.price, 6, decimals))
     };
@@ -198,17 +221,20 @@ fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
 }
 
 fn corrected(correction: &Correction) -> String {
-    let change = |wh: i64, what: &str| {
-        let direction = if wh > 0 { "more" } else { "less" };
-        (wh != 0).then(|| format!("{} kWh {direction} {what}", kwh(wh.saturating_abs())))
-    };
-    let parts = [
-        Some(format!("Correction for {}", month_name(correction.month))),
-        change(correction.from_community, "bought"),
-        change(correction.to_community, "sold"),
-        (correction.vat != 0).then(|| format!("including {} VAT", money(correction.vat))),
-    ];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    let mut text = format!("Correction for {}", month_name(correction.month));
+    for (wh, what) in [
+        (correction.from_community, "bought"),
+        (correction.to_community, "sold"),
+    ] {
+        if wh != 0 {
+            let direction = if wh > 0 { "more" } else { "less" };
+            text += &format!(", {} kWh {direction} {what}", kwh(wh.saturating_abs()));
+        }
+    }
+    if correction.vat != 0 {
+        text += &format!(", including {} VAT", money(correction.vat));
+    }
+    text
 }
 
 /// Where the energy came from and went, and the saving.
@@ -216,24 +242,23 @@ pub(super) fn energy(invoice: &Invoice) -> Vec<Block> {
     if invoice.days.is_empty() {
         return Vec::new();
     }
+
     let energy = &invoice.energy;
     let line = |text: &str, drawn: i64, fed_in: i64| row([text, &kwh(drawn), &kwh(fed_in)]);
     let netted = invoice.details.as_ref().map_or(0, |details| details.netted);
     let mut rows = vec![
         line("Community", energy.from_community, energy.to_community),
         line("Grid", energy.from_grid, energy.to_grid),
-        line(
-            "Total",
-            energy.from_community + energy.from_grid + netted,
-            energy.to_community + energy.to_grid + netted,
-        ),
     ];
     if netted != 0 {
-        rows.insert(
-            2,
-            line("Own use, netted within each quarter-hour", netted, netted),
-        );
+        rows.push(line("Own use, netted within each quarter-hour", netted, netted));
     }
+    rows.push(line(
+        "Total",
+        energy.from_community + energy.from_grid + netted,
+        energy.to_community + energy.to_grid + netted,
+    ));
+
     let amount = format!(
         "{} {}",
         amount(invoice.saving.saturating_abs(), invoice.decimals()),
@@ -255,7 +280,7 @@ pub(super) fn energy(invoice: &Invoice) -> Vec<Block> {
 /// Missing and estimated values.
 pub(super) fn notes(invoice: &Invoice) -> Vec<Block> {
     let mut notes = Vec::new();
-    for (gaps, in_community, state) in [
+    for (gaps, affects_community, state) in [
         (
             &invoice.missing,
             invoice.is_incomplete,
@@ -276,12 +301,13 @@ pub(super) fn notes(invoice: &Invoice) -> Vec<Block> {
                 when.join(", ")
             ));
         }
-        if in_community && gaps.is_empty() {
+        if affects_community && gaps.is_empty() {
             notes.push(format!(
                 "Some values of other members' meters are {state}, which can affect your share."
             ));
         }
     }
+
     if notes.is_empty() {
         return Vec::new();
     }

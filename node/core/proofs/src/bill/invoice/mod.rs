@@ -15,6 +15,7 @@ use billing::money::decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};
 use serde::{Deserialize, Serialize};
 
+use self::content::Stage;
 use super::render::html::{HEAD, INVOICE_STYLE, elements, escape};
 use super::render::layout::Block;
 
@@ -53,7 +54,8 @@ pub struct Letterhead {
 impl Letterhead {
     /// The letterhead of a page, if the page is exactly this proof's invoice, apart from line endings.
     pub fn of_page(page: &str, proof: &Proof) -> Option<Letterhead> {
-        let (encoded, _) = page.split_once(LETTERHEAD)?.1.split_once('"')?;
+        let (_, rest) = page.split_once(LETTERHEAD)?;
+        let (encoded, _) = rest.split_once('"')?;
         let letterhead = serde_json::from_slice(&base64url_decode(encoded)?).ok()?;
         let is_same = html(proof, &letterhead).lines().eq(page.lines());
         is_same.then_some(letterhead)
@@ -62,13 +64,14 @@ impl Letterhead {
 
 /// The invoice number that a page claims to have.
 pub fn number_of_page(page: &str) -> Option<&str> {
-    let title = page.split_once("<title>")?.1.split_once('<')?.0;
+    let (_, rest) = page.split_once("<title>")?;
+    let (title, _) = rest.split_once('<')?;
     title
         .strip_prefix("Invoice ")
         .or(title.strip_prefix("Credit note "))
 }
 
-/// The document's type, as its title names it.
+/// The document's type, as its title names it. Runs of version 1, which have no details, had no credit notes.
 fn kind(invoice: &Invoice) -> &'static str {
     if invoice.details.is_some() && invoice.total < 0 {
         "Credit note"
@@ -119,7 +122,7 @@ pub fn draft_html(invoice: &Invoice, community: &str, letterhead: &Letterhead) -
 /// A final invoice's figures for a terminal.
 pub fn text(invoice: &Invoice) -> String {
     let mut blocks = vec![Block::Title(format!("{} {}", kind(invoice), invoice.number))];
-    blocks.extend(content::charges(invoice, &Letterhead::default(), false));
+    blocks.extend(content::charges(invoice, &Letterhead::default(), Stage::Final));
     blocks.extend(content::energy(invoice));
     blocks.extend(content::notes(invoice));
     super::render::text::write(&blocks)
@@ -131,14 +134,16 @@ fn page(invoice: &Invoice, community: &str, letterhead: &Letterhead, footer: Opt
         [] => elements(&[Block::Paragraph(otherwise.to_owned())]),
         _ => elements(&lines.iter().cloned().map(Block::Paragraph).collect::<Vec<_>>()),
     };
-    let title = escape(&match footer {
-        Some(_) => format!("{} {}", kind(invoice), invoice.number),
-        None => format!(
-            "Draft {} for {}",
-            kind(invoice).to_lowercase(),
-            content::month_name(invoice.month)
-        ),
-    });
+    let (stage, title) = match footer {
+        Some(_) => (Stage::Final, format!("{} {}", kind(invoice), invoice.number)),
+        None => {
+            let kind = kind(invoice).to_lowercase();
+            let month = content::month_name(invoice.month);
+            (Stage::Draft, format!("Draft {kind} for {month}"))
+        }
+    };
+    let title = escape(&title);
+
     // Strings can't fail to serialize.
     let encoded = base64url(&serde_json::to_vec(letterhead).unwrap_or_default());
     format!(
@@ -146,7 +151,7 @@ fn page(invoice: &Invoice, community: &str, letterhead: &Letterhead, footer: Opt
          <h1>{title}</h1>\n{}{}{}{}<footer>\n{}</footer>\n</html>\n",
         paragraphs(&letterhead.issuer, community),
         paragraphs(&letterhead.recipient, &invoice.member),
-        elements(&content::charges(invoice, letterhead, footer.is_none())),
+        elements(&content::charges(invoice, letterhead, stage)),
         elements(&content::energy(invoice)),
         chart::svg(&invoice.days),
         elements(&content::notes(invoice)),

@@ -1,6 +1,6 @@
 //! All amounts of a run as tables (RFC 4180), for the bank and the books.
 
-use billing::{Entry, Invoice, Item, Line, Month};
+use billing::{Amounts, Entry, Invoice, Item, Line, Month};
 
 use super::{Letterhead, amount, kind, kwh};
 use crate::bill::render::csv::text;
@@ -10,16 +10,8 @@ use crate::bill::render::words::short;
 pub fn csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
     let mut out =
         "kind,invoice,member,name,iban,month,currency,energy,fees,vat,rounding,total\r\n".to_owned();
-    let mut add = |kind: &str, texts: [&str; 4], invoice: &Invoice, cents: [i64; 5]| {
-        let texts = texts.map(text).join(",");
-        let amounts = cents.map(|units| amount(units, invoice.decimals())).join(",");
-        out += &format!(
-            "{kind},{texts},{},{},{amounts}\r\n",
-            invoice.month,
-            text(&invoice.currency)
-        );
-    };
-    let mut account = [0; 5];
+    let mut community = Amounts::default();
+    let mut community_total = 0;
     for (invoice, letterhead) in invoices {
         let kind = match invoice.total {
             _ if is_draft => "draft",
@@ -29,26 +21,32 @@ pub fn csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
         };
         let number = if is_draft { "" } else { invoice.number.as_str() };
         let name = letterhead.recipient.first().unwrap_or(&invoice.member);
-        let amounts = &invoice.amounts;
-        let cents = [
-            amounts.energy,
-            amounts.fees,
-            amounts.vat,
-            amounts.rounding,
-            invoice.total,
-        ];
-        add(
-            kind,
-            [number, &invoice.member, name, &letterhead.iban],
-            invoice,
-            cents,
-        );
-        account = std::array::from_fn(|column| account[column] - cents[column]);
+        let texts = [number, &invoice.member, name, &letterhead.iban];
+        out += &amounts_row(kind, texts, invoice, invoice.amounts, invoice.total);
+
+        community.energy -= invoice.amounts.energy;
+        community.fees -= invoice.amounts.fees;
+        community.vat -= invoice.amounts.vat;
+        community.rounding -= invoice.amounts.rounding;
+        community_total -= invoice.total;
     }
+
     if let Some((invoice, _)) = invoices.first() {
-        add("community", [""; 4], invoice, account);
+        out += &amounts_row("community", [""; 4], invoice, community, community_total);
     }
     out
+}
+
+/// A row of [`csv`], in the month and currency of `invoice`. `texts` are the cells from `invoice` to `iban`.
+fn amounts_row(kind: &str, texts: [&str; 4], invoice: &Invoice, parts: Amounts, total: i64) -> String {
+    let texts = texts.map(text).join(",");
+    let amounts = [parts.energy, parts.fees, parts.vat, parts.rounding, total];
+    let amounts = amounts.map(|units| amount(units, invoice.decimals())).join(",");
+    format!(
+        "{kind},{texts},{},{},{amounts}\r\n",
+        invoice.month,
+        text(&invoice.currency)
+    )
 }
 
 /// A row for each line, correction and rounding. Those of an invoice add up to its total.
@@ -74,25 +72,18 @@ pub fn lines_csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
         ]
         .map(text)
         .join(",");
-        for Row {
-            kind,
-            month,
-            supply,
-            line,
-            net,
-            vat,
-        } in rows(invoice)
-        {
-            let amounts = [net, vat, net + vat].map(|units| amount(units, invoice.decimals()));
-            out += &format!(
-                "{document},{head},{kind},{month},{}\r\n",
-                [&supply[..], &line, &amounts].concat().join(",")
-            );
+
+        for row in rows(invoice) {
+            let amounts =
+                [row.net, row.vat, row.net + row.vat].map(|units| amount(units, invoice.decimals()));
+            let cells = [&row.supply[..], &row.line, &amounts].concat().join(",");
+            out += &format!("{document},{head},{},{},{cells}\r\n", row.kind, row.month);
         }
     }
     out
 }
 
+/// A row of [`lines_csv`] without the cells that are the same for a whole invoice.
 #[derive(Default)]
 struct Row {
     kind: &'static str,
@@ -116,7 +107,15 @@ fn rows(invoice: &Invoice) -> Vec<Row> {
     let row = |entry: &Entry| {
         let is_correction = entry.month != invoice.month;
         let kind = if is_correction { "correction" } else { "line" };
-        let has_price = !(entry.is_withheld || is_correction && entry.line.is_mean_price);
+        let [item, partner, mut energy, mut price, vat_percent] = cells(&entry.line);
+        // These figures are stored as 0, which is not their value.
+        if entry.is_withheld {
+            energy.clear();
+        }
+        if entry.is_withheld || (is_correction && entry.line.is_mean_price) {
+            price.clear();
+        }
+
         let amends = entry.amends.as_deref().unwrap_or_default();
         Row {
             supply: [
@@ -126,15 +125,16 @@ fn rows(invoice: &Invoice) -> Vec<Row> {
                 &entry.last_day,
             ]
             .map(text),
-            line: cells(&entry.line, !entry.is_withheld, has_price),
+            line: [item, partner, energy, price, vat_percent],
             ..plain(kind, entry.month, entry.line.amount, entry.vat)
         }
     };
     let mut rows: Vec<Row> = invoice.entries().iter().map(row).collect();
+
     // Invoices of version 1 store only the totals of VAT and corrections, not their lines.
     if invoice.details.is_none() {
         rows.extend(invoice.lines.iter().map(|line| Row {
-            line: cells(line, true, true),
+            line: cells(line),
             ..plain("line", invoice.month, line.amount, 0)
         }));
         rows.extend(invoice.vat.iter().map(|vat| Row {
@@ -146,17 +146,19 @@ fn rows(invoice: &Invoice) -> Vec<Row> {
                 .map(|sum| plain("correction", sum.month, sum.amount - sum.vat, sum.vat)),
         );
     }
-    rows.extend((invoice.rounding != 0).then(|| plain("rounding", invoice.month, invoice.rounding, 0)));
+
+    if invoice.rounding != 0 {
+        rows.push(plain("rounding", invoice.month, invoice.rounding, 0));
+    }
     rows
 }
 
-fn cells(line: &Line, has_energy: bool, has_price: bool) -> [String; 5] {
-    [
-        serde_json::json!(line.item).as_str().map(str::to_owned),
-        line.partner.as_deref().map(text),
-        (has_energy && line.item != Item::MonthlyFee).then(|| kwh(line.energy)),
-        has_price.then(|| short(line.price, 6, 0)),
-        Some(short(line.vat_rate, 4, 0)),
-    ]
-    .map(Option::unwrap_or_default)
+/// A line's cells from `item` to `vat_percent`.
+fn cells(line: &Line) -> [String; 5] {
+    let item = serde_json::json!(line.item).as_str().map(str::to_owned);
+    let partner = line.partner.as_deref().map(text);
+    let energy = (line.item != Item::MonthlyFee).then(|| kwh(line.energy));
+    let price = Some(short(line.price, 6, 0));
+    let vat_percent = Some(short(line.vat_rate, 4, 0));
+    [item, partner, energy, price, vat_percent].map(Option::unwrap_or_default)
 }

@@ -61,7 +61,7 @@ pub struct Sum {
 /// The counterparties for whom the asset of a checked proof has something to charge or to refund.
 pub fn buyers(proof: &Proof) -> Result<BTreeSet<String>, Invalid> {
     let mut changes = Vec::new();
-    for (current, earlier) in [billed(proof), corrected(proof)].into_iter().flatten() {
+    for Versions { current, earlier } in [billed(proof), corrected(proof)].into_iter().flatten() {
         changes.push(Figures::of(current)?.minus(&figures_of(earlier)?));
     }
 
@@ -70,17 +70,32 @@ pub fn buyers(proof: &Proof) -> Result<BTreeSet<String>, Invalid> {
     Ok(sales.map(|deal| deal.counterparty.to_string()).collect())
 }
 
-/// A period's proof, and that of its earlier bill.
-type Versions<'a> = (&'a Proof, Option<&'a Proof>);
-
-fn billed(proof: &Proof) -> Option<Versions<'_>> {
-    let is_billed_again = proof.since.is_some() && proof.corrected().is_none();
-    (!is_billed_again).then_some((proof, None))
+/// The proofs of one period.
+struct Versions<'a> {
+    current: &'a Proof,
+    /// The proof of its earlier bill, if it had one.
+    earlier: Option<&'a Proof>,
 }
 
+/// The period that a proof bills for the first time, if any.
+fn billed(proof: &Proof) -> Option<Versions<'_>> {
+    let is_billed_again = proof.since.is_some() && proof.corrected().is_none();
+    if is_billed_again {
+        return None;
+    }
+    Some(Versions {
+        current: proof,
+        earlier: None,
+    })
+}
+
+/// The period that it corrects, which may be its own.
 fn corrected(proof: &Proof) -> Option<Versions<'_>> {
     let since = proof.since.as_ref()?;
-    Some((proof.corrected().unwrap_or(proof), Some(&since.earlier)))
+    Some(Versions {
+        current: proof.corrected().unwrap_or(proof),
+        earlier: Some(&since.earlier),
+    })
 }
 
 fn figures_of(proof: Option<&Proof>) -> Result<Figures, Invalid> {
@@ -191,7 +206,11 @@ impl Supply {
 }
 
 impl Part {
-    fn of((current, earlier): Versions<'_>, counterparty: &str, buys: bool) -> Result<Part, Invalid> {
+    fn of(
+        Versions { current, earlier }: Versions<'_>,
+        counterparty: &str,
+        buys: bool,
+    ) -> Result<Part, Invalid> {
         let before = sums(&figures_of(earlier)?, counterparty, buys)?;
         let after = sums(&Figures::of(current)?, counterparty, buys)?;
 
@@ -239,12 +258,14 @@ fn sums(figures: &Figures, counterparty: &str, buys: bool) -> Result<BTreeMap<(S
     let narrow = |number: i128| i64::try_from(number).map_err(|_| Invalid(Malformed::TooLarge.to_string()));
 
     let mut sums = BTreeMap::new();
-    for (deal, &[energy, paid]) in &figures.deals {
-        if deal.buys != buys || deal.counterparty.as_str() != counterparty || [energy, paid] == [0, 0] {
+    for (deal, charge) in &figures.deals {
+        if deal.buys != buys || deal.counterparty.as_str() != counterparty || charge.is_zero() {
             continue;
         }
+        // The figures have what the proof's asset pays, and an invoice what the buyer pays.
+        let paid = charge.amount_micro;
         let sum = Sum {
-            energy: narrow(energy)?,
+            energy: narrow(charge.energy_wh)?,
             amount: narrow(if buys { paid } else { -paid })?,
         };
         sums.insert((deal.contract.to_string(), narrow(deal.price.wide())?), sum);

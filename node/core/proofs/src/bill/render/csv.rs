@@ -9,6 +9,8 @@ const HEAD: &str =
 
 #[derive(Clone, Copy, Default)]
 struct Row<'a> {
+    /// Goes before `kind`, and tells the rows of the corrections from those of the period.
+    prefix: &'a str,
     kind: &'a str,
     from: &'a str,
     to: &'a str,
@@ -32,109 +34,100 @@ pub(in crate::bill) fn text(cell: &str) -> String {
     format!("\"{guard}{}\"", visible(cell).replace('"', "\"\""))
 }
 
+/// A row's line, with the free texts quoted.
+fn line(asset: &str, row: Row<'_>) -> String {
+    let Row {
+        prefix,
+        kind,
+        from,
+        to,
+        direction,
+        energy,
+        price,
+        amount,
+        ..
+    } = row;
+    let [asset, id, label, counterparty, note] =
+        [asset, row.id, row.label, row.counterparty, row.note].map(text);
+    format!(
+        "{asset},{prefix}{kind},{from},{to},{id},{label},{direction},{counterparty},{energy},{price},{amount},{note}\r\n"
+    )
+}
+
 pub(super) fn write(bill: &Bill) -> String {
     let mut out = HEAD.to_owned();
-    let mut add = |prefix: &str, row: Row<'_>| {
-        let Row {
-            kind,
-            from,
-            to,
-            direction,
-            energy,
-            price,
-            amount,
-            ..
-        } = row;
-        let [asset, id, label, counterparty, note] =
-            [&bill.asset_id, row.id, row.label, row.counterparty, row.note].map(text);
-        out += &format!(
-            "{asset},{prefix}{kind},{from},{to},{id},{label},{direction},{counterparty},{energy},{price},{amount},{note}\r\n"
-        );
-    };
+    let mut add = |row: Row<'_>| out += &line(&bill.asset_id, row);
     let blank = Row::default();
-    for note in notices(bill) {
-        add(
-            "",
-            Row {
-                kind: "warning",
-                note: &note,
-                ..blank
-            },
-        );
+
+    for note in &notices(bill) {
+        add(Row {
+            kind: "warning",
+            note,
+            ..blank
+        });
     }
-    part(&bill.period, &mut |row| add("", row));
+    add_part(&bill.period, &mut add);
+
     if let Some(corrections) = &bill.corrections {
-        part(&corrections.changes, &mut |row| add("correction_", row));
+        let prefix = "correction_";
+        add_part(&corrections.changes, &mut |row| add(Row { prefix, ..row }));
         let note = &format!(
             "reference {}, as of block {}",
             corrections.earlier_reference, corrections.earlier_block
         );
-        add(
-            "",
-            Row {
-                kind: "earlier_bill",
-                amount: &corrections.earlier_amount,
-                note,
-                ..blank
-            },
-        );
-    }
-    if !bill.study {
-        for (kind, amount, note) in [
-            ("due", &bill.due, ""),
-            ("due_rounded", &bill.due_rounded, ROUNDING),
-        ] {
-            add(
-                "",
-                Row {
-                    kind,
-                    amount,
-                    note,
-                    ..blank
-                },
-            );
-        }
-    }
-    for signers in &bill.signatures {
-        add(
-            "",
-            Row {
-                kind: "signatures",
-                id: &signers.contract_id,
-                note: &signed_by(signers),
-                ..blank
-            },
-        );
-    }
-    if let Some(note) = &bill.warning() {
-        add(
-            "",
-            Row {
-                kind: "warning",
-                note,
-                ..blank
-            },
-        );
-    }
-    let note = &format!("generation {}", bill.generation);
-    add(
-        "",
-        Row {
-            kind: "cluster",
-            id: &bill.cluster,
+        add(Row {
+            kind: "earlier_bill",
+            amount: &corrections.earlier_amount,
             note,
             ..blank
-        },
-    );
+        });
+    }
+
+    if !bill.study {
+        add(Row {
+            kind: "due",
+            amount: &bill.due,
+            ..blank
+        });
+        add(Row {
+            kind: "due_rounded",
+            amount: &bill.due_rounded,
+            note: ROUNDING,
+            ..blank
+        });
+    }
+
+    for signers in &bill.signatures {
+        add(Row {
+            kind: "signatures",
+            id: &signers.contract_id,
+            note: &signed_by(signers),
+            ..blank
+        });
+    }
+    if let Some(note) = &bill.warning() {
+        add(Row {
+            kind: "warning",
+            note,
+            ..blank
+        });
+    }
+    add(Row {
+        kind: "cluster",
+        id: &bill.cluster,
+        note: &format!("generation {}", bill.generation),
+        ..blank
+    });
     out
 }
 
-fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
+fn add_part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
     let dated = Row {
         from: &part.from,
         to: &part.to,
         ..Row::default()
     };
+
     for line in &part.metered {
         for (direction, energy) in [("drawn", &line.drawn_kwh), ("fed in", &line.fed_in_kwh)] {
             add(Row {
@@ -171,6 +164,7 @@ fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
             ..dated
         });
     }
+
     let note = &format!(
         "{} of {} epochs covered in full, zone {}, newest as of block {}, reference {}",
         part.covered, part.epochs, part.zone, part.as_of_block, part.reference
@@ -181,6 +175,7 @@ fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
         note,
         ..dated
     });
+
     for span in &part.remarks {
         let id = &epochs(span.first, span.last);
         let note = &span.remark.words();

@@ -80,6 +80,7 @@ fn table(table: &Table) -> String {
             cells.into_iter().enumerate().map(cell).collect::<String>()
         )
     };
+
     let rows = table.rows.iter();
     let rows: String = rows
         .map(|cells| row("td", cells.iter().map(String::as_str).collect()))

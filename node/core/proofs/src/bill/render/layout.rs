@@ -43,22 +43,28 @@ pub(in crate::bill) fn row<const N: usize>(cells: [&str; N]) -> Vec<String> {
 }
 
 /// The notices that a reader must see before any figure.
-pub(super) fn notices(bill: &Bill) -> impl Iterator<Item = String> {
-    let not_final = bill.why_not_final().filter(|_| bill.is_final.is_some());
-    let not_final = not_final.map(|why| format!("NOT FINAL: {}. The figures may change.", visible(&why)));
-    not_final
-        .into_iter()
-        .chain(bill.why_no_amount().map(|why| format!("NOT FOR PAYMENT: {why}.")))
+pub(super) fn notices(bill: &Bill) -> Vec<String> {
+    let mut notices = Vec::new();
+    // `is_final` is `None` in the form of an earlier release, which had no such notice.
+    if bill.is_final.is_some()
+        && let Some(why) = bill.why_not_final()
+    {
+        notices.push(format!("NOT FINAL: {}. The figures may change.", visible(&why)));
+    }
+    if let Some(why) = bill.why_no_amount() {
+        notices.push(format!("NOT FOR PAYMENT: {why}."));
+    }
+    notices
 }
 
 pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
     let mut blocks = vec![Block::Title(format!("Bill for {}", bill.asset_id))];
-    blocks.extend(notices(bill).map(Block::Strong));
-    blocks.extend(
-        bill.warning()
-            .map(|warning| Block::Strong(format!("WARNING: {warning}."))),
-    );
-    part(&bill.period, &mut blocks);
+    blocks.extend(notices(bill).into_iter().map(Block::Strong));
+    if let Some(warning) = bill.warning() {
+        blocks.push(Block::Strong(format!("WARNING: {warning}.")));
+    }
+    add_part(&bill.period, &mut blocks);
+
     let mut due = "Amount due";
     if let Some(corrections) = &bill.corrections {
         blocks.push(Block::Heading("Corrections since the earlier bill".to_owned()));
@@ -66,7 +72,7 @@ pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
             "The earlier bill came to {} as of block {}. Its reference is {}.",
             corrections.earlier_amount, corrections.earlier_block, corrections.earlier_reference
         )));
-        part(&corrections.changes, &mut blocks);
+        add_part(&corrections.changes, &mut blocks);
         due = if corrections.same_period {
             "Amount due beyond the earlier bill"
         } else {
@@ -79,6 +85,7 @@ pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
             bill.due_rounded, bill.due
         )));
     }
+
     if !bill.signatures.is_empty() {
         let signed = |signers: &ContractSigners| row([&signers.contract_id, &signed_by(signers)]);
         blocks.push(table(
@@ -95,7 +102,7 @@ pub(super) fn blocks(bill: &Bill) -> Vec<Block> {
     blocks
 }
 
-fn part(part: &Part, blocks: &mut Vec<Block>) {
+fn add_part(part: &Part, blocks: &mut Vec<Block>) {
     blocks.push(Block::Paragraph(format!(
         "{} to {} ({})",
         part.from, part.to, part.zone
@@ -104,75 +111,91 @@ fn part(part: &Part, blocks: &mut Vec<Block>) {
         "Covers {} of {} epochs in full, with the seals that are newest as of block {}.",
         part.covered, part.epochs, part.as_of_block
     )));
+
     blocks.extend(meters(part));
     if !part.contracts.is_empty() {
-        let rows = part.contracts.iter().map(|line| {
-            row([
-                &line.contract_id,
-                line.direction,
-                &line.counterparty,
-                &line.energy_kwh,
-                &line.price_per_kwh,
-                &line.amount,
-            ])
-        });
-        let rows = rows.chain([row(["total", "", "", "", "", &part.contracts_amount])]);
-        let head = &[
-            "contract",
-            "direction",
-            "counterparty",
-            "kWh",
-            "price per kWh",
-            "amount",
-        ];
-        blocks.push(table(head, 3, rows.collect()));
+        blocks.push(contracts(part));
     }
     if !part.markets.is_empty() {
-        let rows = part.markets.iter().map(|line| {
-            row([
-                &line.market_id,
-                line.kind,
-                line.direction,
-                &line.counterparty,
-                &line.energy_kwh,
-                line.mean_price_per_kwh.as_deref().unwrap_or_default(),
-                &line.amount,
-            ])
-        });
-        let rows = rows.chain([row(["total", "", "", "", "", "", &part.markets_amount])]);
-        let head = &[
-            "market",
-            "kind",
-            "direction",
-            "counterparty",
-            "kWh",
-            "mean price",
-            "amount",
-        ];
-        blocks.push(table(head, 4, rows.collect()));
+        blocks.push(markets(part));
         blocks.push(Block::Paragraph(IMBALANCE.to_owned()));
     }
     if !part.remarks.is_empty() {
-        let rows = part.remarks.iter();
-        let rows = rows.map(|span| {
-            row([
-                &span.from,
-                &span.to,
-                &epochs(span.first, span.last),
-                &span.remark.words(),
-            ])
-        });
-        blocks.push(table(&["from", "to", "epochs", "remark"], 4, rows.collect()));
+        blocks.push(remarks(part));
     }
+}
+
+fn contracts(part: &Part) -> Block {
+    let rows = part.contracts.iter().map(|line| {
+        row([
+            &line.contract_id,
+            line.direction,
+            &line.counterparty,
+            &line.energy_kwh,
+            &line.price_per_kwh,
+            &line.amount,
+        ])
+    });
+    let rows = rows.chain([row(["total", "", "", "", "", &part.contracts_amount])]);
+    let head = &[
+        "contract",
+        "direction",
+        "counterparty",
+        "kWh",
+        "price per kWh",
+        "amount",
+    ];
+    table(head, 3, rows.collect())
+}
+
+fn markets(part: &Part) -> Block {
+    let rows = part.markets.iter().map(|line| {
+        row([
+            &line.market_id,
+            line.kind,
+            line.direction,
+            &line.counterparty,
+            &line.energy_kwh,
+            line.mean_price_per_kwh.as_deref().unwrap_or_default(),
+            &line.amount,
+        ])
+    });
+    let rows = rows.chain([row(["total", "", "", "", "", "", &part.markets_amount])]);
+    let head = &[
+        "market",
+        "kind",
+        "direction",
+        "counterparty",
+        "kWh",
+        "mean price",
+        "amount",
+    ];
+    table(head, 4, rows.collect())
+}
+
+fn remarks(part: &Part) -> Block {
+    let rows = part.remarks.iter();
+    let rows = rows.map(|span| {
+        row([
+            &span.from,
+            &span.to,
+            &epochs(span.first, span.last),
+            &span.remark.words(),
+        ])
+    });
+    table(&["from", "to", "epochs", "remark"], 4, rows.collect())
 }
 
 /// The table of metered energy, if there is any.
 pub(super) fn meters(part: &Part) -> Option<Block> {
+    if part.metered.is_empty() {
+        return None;
+    }
     let rows = part.metered.iter();
     let rows = rows.map(|line| row([&line.meter_id, &line.label, &line.drawn_kwh, &line.fed_in_kwh]));
     let rows = rows.chain([row(["total", "", &part.drawn_kwh, &part.fed_in_kwh])]);
-    (!part.metered.is_empty())
-        .then(|| table(&["meter", "label", "drawn kWh", "fed in kWh"], 2, rows.collect()))
+    let head = &["meter", "label", "drawn kWh", "fed in kWh"];
+    Some(table(head, 2, rows.collect()))
 }
 
 pub(super) fn epochs(first: u64, last: u64) -> String {

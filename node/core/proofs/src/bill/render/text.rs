@@ -28,9 +28,12 @@ fn wrap(text: &str, out: &mut String) {
     let mut column = 0;
     for word in text.split(' ') {
         if column > 0 {
-            let fits = column + word.len() <= WIDTH;
-            out.push(if fits { ' ' } else { '\n' });
-            column = if fits { column } else { 0 };
+            if column + word.len() <= WIDTH {
+                out.push(' ');
+            } else {
+                out.push('\n');
+                column = 0;
+            }
         }
         out.push_str(word);
         column += word.len() + 1;
@@ -41,7 +44,7 @@ fn wrap(text: &str, out: &mut String) {
 fn table(table: &Table, out: &mut String) {
     let head: Vec<String> = table.head.iter().copied().map(visible).collect();
     let head: Vec<&str> = head.iter().map(String::as_str).collect();
-    let right: Vec<bool> = (0..head.len())
+    let is_right_aligned: Vec<bool> = (0..head.len())
         .map(|column| column >= table.numbers_from)
         .collect();
     let rows: Vec<Vec<String>> = table
@@ -49,6 +52,6 @@ fn table(table: &Table, out: &mut String) {
         .iter()
         .map(|row| row.iter().map(|cell| visible(cell)).collect())
         .collect();
-    out.push_str(&crate::table::render(&head, &right, &rows));
+    out.push_str(&crate::table::render(&head, &is_right_aligned, &rows));
     out.push('\n');
 }

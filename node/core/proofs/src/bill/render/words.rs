@@ -8,17 +8,19 @@ use jiff::civil::Date;
 pub(in crate::bill) fn day_range(first: Date, last: Date, month: &str) -> String {
     let format = format!("%-d {month} %Y");
     let end = last.strftime(&format);
-    match first {
-        _ if first == last => end.to_string(),
-        _ if Month::of(first) == Month::of(last) => format!("{} to {end}", first.day()),
-        _ => format!("{} to {end}", first.strftime(&format)),
+    if first == last {
+        end.to_string()
+    } else if Month::of(first) == Month::of(last) {
+        format!("{} to {end}", first.day())
+    } else {
+        format!("{} to {end}", first.strftime(&format))
     }
 }
 
-/// A number of 10^-places without the trailing zeros beyond `least` decimals.
-pub(in crate::bill) fn short(units: impl Into<i128>, places: u32, least: u32) -> String {
+/// A number of 10^-places without the trailing zeros beyond `min_places` decimals.
+pub(in crate::bill) fn short(units: impl Into<i128>, places: u32, min_places: u32) -> String {
     let text = decimal(units.into(), places);
-    let (kept, optional) = text.split_at(text.len() - (places - least) as usize);
+    let (kept, optional) = text.split_at(text.len() - (places - min_places) as usize);
     format!("{kept}{}", optional.trim_end_matches('0'))
         .trim_end_matches('.')
         .to_owned()

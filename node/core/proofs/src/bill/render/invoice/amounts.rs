@@ -10,22 +10,46 @@ use crate::bill::figures::{Deal, Figures, cents};
 use crate::bill::render::layout::{Block, IMBALANCE, row, table};
 use crate::bill::render::words::{day_range, short};
 use crate::bill::summary::{Bill, Part};
+use crate::bill::sums::Charge;
 
-/// A table's cells before the amount, and that amount.
-type Line = (Vec<String>, i128);
+/// A row of a table whose last column is an amount.
+struct Line {
+    /// The cells before the amount.
+    cells: Vec<String>,
+    amount_micro: i128,
+}
 
-/// A table's headings if the asset pays its total, and if it receives it.
-type Heads = [&'static [&'static str]; 2];
+/// A table's columns. The last heading depends on whether the asset pays the total or receives it.
+struct Columns {
+    if_paying: &'static [&'static str],
+    if_receiving: &'static [&'static str],
+    /// The columns from this one on hold numbers.
+    numbers_from: usize,
+}
 
-const DEBTS: Heads = [&["who owes whom", "to pay"], &["who owes whom", "to receive"]];
-const TRADES: Heads = [
-    &["contract", "trade", "days", "kWh", "ct per kWh", "to pay"],
-    &["contract", "trade", "days", "kWh", "ct per kWh", "to receive"],
-];
-const CHANGES: Heads = [
-    &["contract", "trade", "kWh", "ct per kWh", "to pay"],
-    &["contract", "trade", "kWh", "ct per kWh", "to receive"],
-];
+const DEBTS: Columns = Columns {
+    if_paying: &["who owes whom", "to pay"],
+    if_receiving: &["who owes whom", "to receive"],
+    numbers_from: 1,
+};
+const TRADES: Columns = Columns {
+    if_paying: &["contract", "trade", "days", "kWh", "ct per kWh", "to pay"],
+    if_receiving: &["contract", "trade", "days", "kWh", "ct per kWh", "to receive"],
+    numbers_from: 3,
+};
+const CHANGES: Columns = Columns {
+    if_paying: &["contract", "trade", "kWh", "ct per kWh", "to pay"],
+    if_receiving: &["contract", "trade", "kWh", "ct per kWh", "to receive"],
+    numbers_from: 2,
+};
+
+/// The balance between the billed asset and one counterparty.
+struct Debt<'a> {
+    debtor: &'a str,
+    creditor: &'a str,
+    /// Negative if the billed asset is the creditor.
+    amount_micro: i128,
+}
 
 /// The amount due as a sentence, and with several counterparties each one's part.
 pub(super) fn due(bill: &Bill) -> Vec<Block> {
@@ -43,40 +67,59 @@ pub(super) fn due(bill: &Bill) -> Vec<Block> {
             Some("This includes the corrections of an earlier bill, which are listed below."),
         ),
     };
-    let mut debts = BTreeMap::<&str, i128>::new();
-    for Part { figures, .. } in parts {
-        let deals = figures
-            .deals
-            .iter()
-            .map(|(deal, sums)| (&deal.counterparty, sums));
-        let markets = figures
-            .markets
-            .iter()
-            .map(|(line, sums)| (&line.counterparty, sums));
-        for (other, [_, amount]) in deals.chain(markets) {
-            *debts.entry(other.as_str()).or_default() += amount;
-        }
-    }
+
     let asset = bill.asset_id.as_str();
-    let total = cents(debts.values().sum());
-    let debts = Vec::from_iter(debts.into_iter().filter_map(|(other, amount)| match amount {
-        0 => None,
-        1.. => Some((asset, other, amount)),
-        _ => Some((other, asset, amount)),
-    }));
-    let sum = decimal(total.abs(), 2);
-    let mut blocks = vec![Block::Strong(match (&debts[..], total) {
+    let debts = debts(asset, &parts);
+    let total_cents = cents(debts.iter().map(|debt| debt.amount_micro).sum());
+    let sum = decimal(total_cents.abs(), 2);
+    let sentence = match (&debts[..], total_cents) {
         ([] | [_], 0) => "Nothing is due".to_owned(),
-        ([(debtor, creditor, _)], _) => format!("{debtor} owes {sum} to {creditor}"),
+        ([debt], _) => format!("{} owes {sum} to {}", debt.debtor, debt.creditor),
         (_, ..0) => format!("{asset} receives {sum} in total"),
         _ => format!("{asset} pays {sum} in total"),
-    })];
+    };
+
+    let mut blocks = vec![Block::Strong(sentence)];
     blocks.extend(remark.map(|remark| Block::Paragraph(remark.to_owned())));
     if debts.len() > 1 {
-        let line = |(debtor, creditor, amount)| (vec![format!("{debtor} owes {creditor}")], amount);
-        blocks.push(summed(DEBTS, 1, debts.into_iter().map(line).collect()));
+        let lines = debts.iter().map(|debt| Line {
+            cells: vec![format!("{} owes {}", debt.debtor, debt.creditor)],
+            amount_micro: debt.amount_micro,
+        });
+        blocks.push(summed(&DEBTS, lines.collect()));
     }
     blocks
+}
+
+/// The balances of these parts that aren't zero, by counterparty.
+fn debts<'a>(asset: &'a str, parts: &[&'a Part]) -> Vec<Debt<'a>> {
+    let mut balances = BTreeMap::<&str, i128>::new();
+    for Part { figures, .. } in parts {
+        for (deal, charge) in &figures.deals {
+            *balances.entry(deal.counterparty.as_str()).or_default() += charge.amount_micro;
+        }
+        for (line, charge) in &figures.markets {
+            *balances.entry(line.counterparty.as_str()).or_default() += charge.amount_micro;
+        }
+    }
+
+    let debt = |(other, amount_micro)| {
+        let (debtor, creditor) = if amount_micro > 0 {
+            (asset, other)
+        } else {
+            (other, asset)
+        };
+        Debt {
+            debtor,
+            creditor,
+            amount_micro,
+        }
+    };
+    balances
+        .into_iter()
+        .filter(|(_, amount)| *amount != 0)
+        .map(debt)
+        .collect()
 }
 
 /// What the asset bought and sold in the bill's own period.
@@ -93,22 +136,47 @@ pub(super) fn changes(bill: &Bill, changes: &Part) -> Vec<Block> {
     itemised(bill, &changes.figures, None)
 }
 
+/// The table of trades, which has a column of `days`, or without them the table of changes.
 fn itemised(bill: &Bill, figures: &Figures, days: Option<&Days>) -> Vec<Block> {
-    let line = |name: String,
-                (buys, other): (bool, &str),
-                when: String,
-                price: String,
-                [energy, amount]: [i128; 2]| {
-        let mut cells = vec![
-            name,
-            format!("{} {other}", if buys { "bought from" } else { "sold to" }),
-        ];
-        cells.extend(days.map(|_| when));
-        cells.extend([decimal(energy, 3), price]);
-        (cells, amount)
+    let (columns, nothing) = match days {
+        Some(_) => (&TRADES, "No energy was bought or sold."),
+        None => (&CHANGES, "No amount has changed."),
     };
+    let lines = trade_lines(figures, days);
+
+    let mut blocks = vec![if lines.is_empty() {
+        Block::Paragraph(nothing.to_owned())
+    } else if bill.study {
+        // The contracts lack the real prices, so the table ends with the energy.
+        let width = columns.numbers_from + 1;
+        let rows = lines.iter().map(|line| line.cells[..width].to_vec());
+        table(&columns.if_paying[..width], width, rows.collect())
+    } else {
+        summed(columns, lines)
+    }];
+    if !figures.markets.is_empty() {
+        blocks.push(Block::Paragraph(IMBALANCE.to_owned()));
+    }
+    blocks
+}
+
+/// A line for each contract, and then for the fills and the imbalance in each market.
+fn trade_lines(figures: &Figures, days: Option<&Days>) -> Vec<Line> {
+    let verb = |buys| if buys { "bought from" } else { "sold to" };
+    let line = |name: String, trade: String, when: String, price: String, charge: Charge| {
+        let mut cells = vec![name, trade];
+        if days.is_some() {
+            cells.push(when);
+        }
+        cells.extend([decimal(charge.energy_wh, 3), price]);
+        Line {
+            cells,
+            amount_micro: charge.amount_micro,
+        }
+    };
+
     // A contract whose deliveries were all reversed, as after a mistyped price, is no item of the bill.
-    let mut deals = Vec::from_iter(figures.deals.iter().filter(|(_, sums)| **sums != [0, 0]));
+    let mut deals = Vec::from_iter(figures.deals.iter().filter(|(_, charge)| !charge.is_zero()));
     let delivered = |deal: &Deal| days?.deliveries.get(&deal.contract).copied();
     // This puts a PPA's versions together and in order, even `sun@9` and `sun@10` of one day.
     deals.sort_by_key(|&(deal, _)| {
@@ -119,58 +187,62 @@ fn itemised(bill: &Bill, figures: &Figures, days: Option<&Days>) -> Vec<Block> {
             deal.contract.as_str().len(),
         )
     });
+
     let mut lines = Vec::new();
-    for (deal, sums) in deals {
-        let when = delivered(deal)
-            .map(|(first, last)| day_range(first, last, "%b"))
-            .unwrap_or_default();
-        let trade = (deal.buys, deal.counterparty.as_str());
+    for (deal, charge) in deals {
+        let trade = format!("{} {}", verb(deal.buys), deal.counterparty.as_str());
+        let when = delivered(deal).map(|days| day_range(days.first, days.last, "%b"));
         let price = short(deal.price.wide(), 4, 2);
-        lines.push(line(deal.contract.to_string(), trade, when, price, *sums));
+        lines.push(line(
+            deal.contract.to_string(),
+            trade,
+            when.unwrap_or_default(),
+            price,
+            *charge,
+        ));
     }
-    for (market, sums) in figures.markets.iter().filter(|(_, sums)| **sums != [0, 0]) {
-        let name = format!(
-            "{}: {}",
-            market.market,
-            if market.is_imbalance { "imbalance" } else { "fills" }
-        );
+    for (market, charge) in figures.markets.iter().filter(|(_, charge)| !charge.is_zero()) {
+        let name = format!("{}: {}", market.market, market.kind());
+        let trade = format!("{} {}", verb(market.buys), market.counterparty.as_str());
         let price = market
-            .mean_price(sums[0], sums[1])
+            .mean_price(*charge)
             .map(|price| format!("mean {}", short(price, 4, 2)));
-        let trade = (market.buys, market.counterparty.as_str());
-        lines.push(line(name, trade, String::new(), price.unwrap_or_default(), *sums));
+        lines.push(line(
+            name,
+            trade,
+            String::new(),
+            price.unwrap_or_default(),
+            *charge,
+        ));
     }
-    let (heads, numbers_from, nothing) = match days {
-        Some(_) => (TRADES, 3, "No energy was bought or sold."),
-        None => (CHANGES, 2, "No amount has changed."),
-    };
-    let mut blocks = vec![if lines.is_empty() {
-        Block::Paragraph(nothing.to_owned())
-    } else if bill.study {
-        // The contracts lack the real prices, so the table ends with the energy.
-        let rows = lines.iter().map(|(cells, _)| cells[..=numbers_from].to_vec());
-        table(&heads[0][..=numbers_from], numbers_from + 1, rows.collect())
-    } else {
-        summed(heads, numbers_from, lines)
-    }];
-    if !figures.markets.is_empty() {
-        blocks.push(Block::Paragraph(IMBALANCE.to_owned()));
-    }
-    blocks
+    lines
 }
 
 /// A table whose last column adds up to a total that is never negative.
-fn summed([pays, receives]: Heads, numbers_from: usize, lines: Vec<Line>) -> Block {
-    let exact: i128 = lines.iter().map(|(_, amount)| amount).sum();
-    let (head, sign) = if exact < 0 { (receives, -1) } else { (pays, 1) };
-    let mut lines = Vec::from_iter(lines.into_iter().map(|(cells, amount)| (cells, cents(amount))));
-    let rounding = cents(exact) - lines.iter().map(|(_, cents)| cents).sum::<i128>();
-    lines.extend((rounding != 0).then(|| (row(["rounding"]), rounding)));
-    lines.push((row(["total"]), cents(exact)));
-    let complete = |(mut cells, cents): Line| {
+fn summed(columns: &Columns, lines: Vec<Line>) -> Block {
+    let total_micro: i128 = lines.iter().map(|line| line.amount_micro).sum();
+    let (head, sign) = if total_micro < 0 {
+        (columns.if_receiving, -1)
+    } else {
+        (columns.if_paying, 1)
+    };
+    let with_amount = |mut cells: Vec<String>, amount_cents: i128| {
         cells.resize(head.len() - 1, String::new());
-        cells.push(decimal(sign * cents, 2));
+        cells.push(decimal(sign * amount_cents, 2));
         cells
     };
-    table(head, numbers_from, lines.into_iter().map(complete).collect())
+
+    // The total is rounded from the exact sum, so the rounded lines may need another one to add up to it.
+    let total_cents = cents(total_micro);
+    let rounding_cents = total_cents - lines.iter().map(|line| cents(line.amount_micro)).sum::<i128>();
+
+    let rows = lines
+        .into_iter()
+        .map(|line| with_amount(line.cells, cents(line.amount_micro)));
+    let mut rows = Vec::from_iter(rows);
+    if rounding_cents != 0 {
+        rows.push(with_amount(row(["rounding"]), rounding_cents));
+    }
+    rows.push(with_amount(row(["total"]), total_cents));
+    table(head, columns.numbers_from, rows)
 }

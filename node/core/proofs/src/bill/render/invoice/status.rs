@@ -10,16 +10,18 @@ use crate::bill::obstacles::Unconfirmed;
 use crate::bill::render::layout::Block;
 use crate::bill::summary::{Bill, Part};
 
-/// The most ranges that a note names. A plant that reports only by day has one for each night.
-const NAMED: usize = 3;
+/// The maximum number of ranges that a note names. A plant that reports only by day has one for each night.
+const MAX_RANGES: usize = 3;
 
 const HOLD: &str = " A hold ends when the asset's auditors approve its seal, or when an oversized meter value or contract is corrected.";
 
 pub(super) fn word(bill: &Bill) -> &'static str {
-    match (bill.is_final(), bill.why_unconfirmed()) {
-        (false, _) => "not final",
-        (true, Some(_)) => "not confirmed",
-        (true, None) => "final",
+    if !bill.is_final() {
+        "not final"
+    } else if bill.why_unconfirmed().is_some() {
+        "not confirmed"
+    } else {
+        "final"
     }
 }
 
@@ -33,7 +35,7 @@ fn named(nodes: &[NodeId]) -> String {
 
 /// What a reader must see before any figure.
 pub(super) fn notices(bill: &Bill) -> Vec<Block> {
-    let hold = bill.first_hold().map_or("", |_| HOLD);
+    let hold = if bill.first_hold().is_some() { HOLD } else { "" };
     let notices = [
         bill.why_not_final()
             .map(|why| format!("NOT FINAL: {why}. The figures may change.{hold}")),
@@ -66,23 +68,22 @@ pub(super) fn signatures(bill: &Bill) -> [Block; 1] {
         "This bill was computed and signed by {}",
         named(&bill.period.signers.nodes)
     );
-    if let Some(corrections) = bill
-        .corrections
-        .as_ref()
-        .filter(|corrections| !corrections.same_period)
+    if let Some(corrections) = &bill.corrections
+        && !corrections.same_period
     {
         text += &format!(
             ", and the corrected period by {}",
             named(&corrections.changes.signers.nodes)
         );
     }
-    text += match (bill.why_unconfirmed(), bill.is_final()) {
-        (Some(_), _) => ". It is not confirmed, so the check below will fail.",
-        (None, false) => ", a quorum of the cluster. It is not final.",
-        (None, true) => {
-            ", a quorum of the cluster. It is final, which means that no reported value was waiting to be counted. A \
-             value that arrives later leads to a correction."
-        }
+
+    text += if bill.why_unconfirmed().is_some() {
+        ". It is not confirmed, so the check below will fail."
+    } else if bill.is_final() {
+        ", a quorum of the cluster. It is final, which means that no reported value was waiting to be counted. A \
+         value that arrives later leads to a correction."
+    } else {
+        ", a quorum of the cluster. It is not final."
     };
     [Block::Paragraph(text)]
 }
@@ -98,17 +99,19 @@ pub(super) fn notes(part: &Part) -> Vec<Block> {
     {
         kinds.entry(span.remark).or_default().push(span);
     }
+
     let note = |(remark, spans): (Remark, Vec<&Span>)| {
-        let count: u64 = spans.iter().map(|span| span.last - span.first + 1).sum();
+        let count: u64 = spans.iter().map(|span| span.epoch_count()).sum();
         let mut ranges = Vec::from_iter(
             spans
                 .iter()
-                .take(NAMED)
+                .take(MAX_RANGES)
                 .map(|span| times::range(&span.from, &span.to)),
         );
-        if spans.len() > NAMED {
-            ranges.push(format!("and {} more", spans.len() - NAMED));
+        if spans.len() > MAX_RANGES {
+            ranges.push(format!("and {} more", spans.len() - MAX_RANGES));
         }
+
         let what = match remark {
             Remark::Empty => "nothing was recorded",
             Remark::Unsealed => "the values aren't sealed yet",

@@ -14,12 +14,19 @@ pub(in crate::bill) fn range(from: &str, to: &str) -> String {
         _ => at.time().to_string(),
     };
     let moment = |at: DateTime| format!("{}, {}", at.strftime("%-d %B %Y"), time(at));
-    match end.date().yesterday() {
+
+    if end <= start {
         // The clocks went back in between, so only the offsets show the order.
-        _ if end <= start => format!("{from} to {to}"),
-        Ok(last) if [start.time(), end.time()] == [Time::MIN; 2] => day_range(start.date(), last, "%B"),
-        _ if start.date() == end.date() => format!("{} to {}", moment(start), time(end)),
-        _ => format!("{} to {}", moment(start), moment(end)),
+        format!("{from} to {to}")
+    } else if start.time() == Time::MIN
+        && end.time() == Time::MIN
+        && let Ok(last_day) = end.date().yesterday()
+    {
+        day_range(start.date(), last_day, "%B")
+    } else if start.date() == end.date() {
+        format!("{} to {}", moment(start), time(end))
+    } else {
+        format!("{} to {}", moment(start), moment(end))
     }
 }
 
