@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::conflicts;
-use super::trust::{Additions, TrustedKeys, broken, whose_keys};
+use super::trust::{Additions, TrustedKeys, Verified, broken, whose_keys};
 use crate::cli::{Failure, text};
 
 /// Selects the field `proof`. Parsing an untrusted file as `ProvedClearing` would buffer all its unknown fields, at many times their size.
@@ -34,9 +34,10 @@ pub(super) fn is_proof(json: &str) -> bool {
 pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
     let proof = parse::<Response<ClearingProof>>(json)?.proof;
     let additions = parse::<Response<Additions>>(json)?.proof;
-    let verified = trusted.verify((&proof.header, &proof.voters), additions, |keys| {
+    let verified = trusted.verify(&proof.header, &proof.voters, additions, |keys| {
         verify_clearing(&proof, keys)
     })?;
+
     let clearing = &proof.clearing;
     // No signature covers the figures beside the proof, so compare them with it.
     let claimed: Summary = parse(json)?;
@@ -57,6 +58,11 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
             &"the figures beside `proof` differ from the certified ones in it",
         ));
     }
+
+    Ok(words(&proof, &proved, &verified))
+}
+
+fn words(proof: &ClearingProof, proved: &Summary, verified: &Verified) -> String {
     let result = match proved.price {
         Some(price) => format!("{} Wh at {} per kWh", proved.volume, amount(price)),
         None => "no trade".to_owned(),
@@ -82,11 +88,9 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
         whose_keys(verified.is_endorsed)
     ));
     lines.push("Not proved: what was delivered. A bill shows that.".to_owned());
-    Ok(lines
-        .iter()
-        .map(|line| text::printable(line))
-        .collect::<Vec<_>>()
-        .join("\n"))
+
+    let lines: Vec<_> = lines.iter().map(|line| text::printable(line)).collect();
+    lines.join("\n")
 }
 
 /// Formats millionths with six decimals.

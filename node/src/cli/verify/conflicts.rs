@@ -7,22 +7,32 @@ use ledger::query::certificate::Proof;
 use ledger::query::consistency::{Conflict, Subject};
 
 /// The maximum number of conflicts that are described; the rest are counted.
-const SHOWN: usize = 10;
+const MAX_DESCRIBED: usize = 10;
 
-/// Describes the conflicts between these proofs, each given as its place and its text.
-pub(super) fn describe(conflicts: &[Conflict], proofs: &[(String, &str)]) -> String {
+/// A proof as the user gave it.
+pub(super) struct Source<'a> {
+    /// Where it is, such as "line 3".
+    pub(super) place: String,
+    pub(super) text: &'a str,
+}
+
+/// Describes the conflicts between these proofs.
+pub(super) fn describe(conflicts: &[Conflict], proofs: &[Source<'_>]) -> String {
     let mut lines: Vec<String> = conflicts
         .iter()
-        .take(SHOWN)
+        .take(MAX_DESCRIBED)
         .map(|conflict| line(conflict, proofs))
         .collect();
-    if conflicts.len() > SHOWN {
-        lines.push(format!("There are {} more conflicts.", conflicts.len() - SHOWN));
+    if conflicts.len() > MAX_DESCRIBED {
+        lines.push(format!(
+            "There are {} more conflicts.",
+            conflicts.len() - MAX_DESCRIBED
+        ));
     }
     lines.join("\n")
 }
 
-fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
+fn line(conflict: &Conflict, proofs: &[Source<'_>]) -> String {
     match conflict {
         Conflict::Contradiction {
             proofs: [first, second],
@@ -46,7 +56,7 @@ fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
             };
             format!(
                 "CONTRADICTION: {} and {} {what}. {who} signed both. The cluster's history has forked, so neither is final.",
-                proofs[*first].0, proofs[*second].0
+                proofs[*first].place, proofs[*second].place
             )
         }
         Conflict::Abandoned {
@@ -54,7 +64,7 @@ fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
             later,
             last_kept,
         } => {
-            let (place, text) = &proofs[*proof];
+            let Source { place, text } = &proofs[*proof];
             let seal = serde_json::from_str(text).map(|Proof { seal, header, .. }| {
                 format!(
                     " (version {} of {} for epoch {}, block {})",
@@ -64,7 +74,7 @@ fn line(conflict: &Conflict, proofs: &[(String, &str)]) -> String {
             format!(
                 "ABANDONED: the seal in {place}{} is not final. The cluster was recovered, and kept no block after {last_kept}, as {} shows.",
                 seal.unwrap_or_default(),
-                proofs[*later].0
+                proofs[*later].place
             )
         }
     }

@@ -1,4 +1,18 @@
 //! `gridseal verify`: checks proofs of seals, a bill, invoices, or the results of a study, offline, against trusted keys.
+//!
+//! This module finds out what kind of files it was given, applies the options, and prints the verdict.
+//!
+//! | files | checked by | what is proved |
+//! | --- | --- | --- |
+//! | a bill's proof and its documents | [`bill`] | the sealed energy, the terms and the amounts |
+//! | a seller's invoice with such a proof | [`ppa_invoice`] | that it charges the same PPAs as the proof |
+//! | a community's invoices | [`invoice`] | that a quorum signed them, and that they add up |
+//! | proofs of seals | [`seals`] | that a quorum signed them, and that they don't conflict |
+//! | a clearing | [`clearing`] | that a quorum signed its price, its volume and a member's fill |
+//! | a study's folder | [`results`] | that it matches its manifest and, if certified, its seals |
+//!
+//! None of this proves that the meters told the truth. For a bill, `node/core/proofs/src/bill/mod.rs` has the
+//! whole argument, and its limits.
 
 pub(super) mod bill;
 mod clearing;
@@ -6,19 +20,16 @@ mod conflicts;
 mod invoice;
 mod ppa_invoice;
 pub(super) mod results;
+mod seals;
 mod trust;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use ledger::query::certificate::{self, Proof};
-use ledger::query::consistency::History;
-use serde::de::IgnoredAny;
 use serde_json::json;
 
+pub(super) use self::seals::{check, read_proof};
 pub(super) use self::trust::TrustedKeys;
-use self::trust::{Verified, broken};
 use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::{Failure, text};
@@ -80,25 +91,33 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(self) -> Result<(), Failure> {
-        let has_keys = self.genesis.is_some() || !self.keys.is_empty();
         let folder = self.file.iter().find(|file| file.is_dir());
-        let mistake = match folder {
-            Some(_) if self.file.len() > 1 => {
-                Some("a folder of results is verified by itself; name nothing else")
-            }
-            Some(_) => None,
-            None if self.inputs.is_some() => Some("--inputs goes with a folder of results, and this is none"),
-            None if !has_keys => Some(
-                "this is no folder of results, and proofs need the keys that you trust: add --genesis FILE or --keys FILE",
-            ),
-            None => None,
-        };
-        if let Some(mistake) = mistake {
-            return Err(Failure::Usage(format!(
-                "{}: {mistake}",
-                folder.unwrap_or(&self.file[0]).display()
-            )));
+        self.check_usage(folder)?;
+        let trusted = self.trusted_keys()?;
+        match folder {
+            Some(folder) => self.check_folder(folder, &trusted),
+            None => self.check_files(&trusted),
         }
+    }
+
+    fn has_keys(&self) -> bool {
+        self.genesis.is_some() || !self.keys.is_empty()
+    }
+
+    fn check_usage(&self, folder: Option<&PathBuf>) -> Result<(), Failure> {
+        let mistake = match folder {
+            Some(_) if self.file.len() > 1 => "a folder of results is verified by itself; name nothing else",
+            None if self.inputs.is_some() => "--inputs goes with a folder of results, and this is none",
+            None if !self.has_keys() => {
+                "this is no folder of results, and proofs need the keys that you trust: add --genesis FILE or --keys FILE"
+            }
+            _ => return Ok(()),
+        };
+        let file = folder.unwrap_or(&self.file[0]);
+        Err(Failure::Usage(format!("{}: {mistake}", file.display())))
+    }
+
+    fn trusted_keys(&self) -> Result<TrustedKeys, Failure> {
         let mut trusted = match &self.genesis {
             Some(file) => TrustedKeys::by_genesis(file)?,
             None => TrustedKeys::default(),
@@ -109,30 +128,44 @@ impl Verify {
             let keys = jwks::parse(&text);
             trusted.add_list(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
         }
-        if let Some(folder) = folder {
-            if let Some(files) = invoice::files_in(folder)? {
-                return self.check_invoices(&files, |place, held| self.limit.read(&files[place], held));
-            }
-            self.limit
-                .check_results(folder)
-                .map_err(text::printable_failure)?;
-            let verdict = results::check(folder, self.inputs.as_deref(), has_keys.then_some(&trusted));
-            let is_certified = verdict.as_ref().is_ok_and(|(_, is_certified)| *is_certified);
-            let printable = |(words, _): (String, bool)| {
-                words.lines().map(text::printable).collect::<Vec<_>>().join("\n")
-            };
-            return self.print(
-                verdict.map(printable).map_err(text::printable_failure),
-                &[("certified", is_certified)],
-            );
+        Ok(trusted)
+    }
+
+    /// Checks a folder of a community's invoices, or of a study's results.
+    fn check_folder(&self, folder: &Path, trusted: &TrustedKeys) -> Result<(), Failure> {
+        if let Some(files) = invoice::files_in(folder)? {
+            return self.check_invoices(&files, |place, held_bytes| {
+                self.limit.read(&files[place], held_bytes)
+            });
         }
-        let mut held = 0;
-        let texts = self.file.iter().map(|file| {
-            self.limit
-                .read(file, held)
-                .inspect(|text| held += text.len() as u64)
-        });
-        let texts = texts.collect::<Result<Vec<_>, _>>()?;
+
+        self.limit
+            .check_results(folder)
+            .map_err(text::printable_failure)?;
+        match results::check(folder, self.inputs.as_deref(), self.has_keys().then_some(trusted)) {
+            Ok(verdict) => {
+                let lines: Vec<_> = verdict.words.lines().map(text::printable).collect();
+                self.print(Ok(lines.join("\n")), &[("certified", verdict.is_certified)])
+            }
+            Err(failure) => self.print(Err(text::printable_failure(failure)), &[]),
+        }
+    }
+
+    /// Reads all files. The limit applies to their sizes together.
+    fn read_files(&self) -> Result<Vec<String>, Failure> {
+        let mut texts = Vec::new();
+        let mut held_bytes = 0;
+        for file in &self.file {
+            let text = self.limit.read(file, held_bytes)?;
+            held_bytes += text.len() as u64;
+            texts.push(text);
+        }
+        Ok(texts)
+    }
+
+    /// Recognizes the files by their content, and checks them. Any other text is read as proofs of seals.
+    fn check_files(&self, trusted: &TrustedKeys) -> Result<(), Failure> {
+        let texts = self.read_files()?;
         if texts.iter().any(|text| clearing::is_proof(text)) {
             let [text] = &texts[..] else {
                 return Err(Failure::Usage(
@@ -140,10 +173,11 @@ impl Verify {
                 ));
             };
             return self.print(
-                clearing::check(text, &trusted).map_err(text::printable_failure),
+                clearing::check(text, trusted).map_err(text::printable_failure),
                 &[],
             );
         }
+
         if let Some(place) = texts.iter().position(|text| bill::is_proof(text)) {
             return self.check_bill(&texts, place);
         }
@@ -154,6 +188,7 @@ impl Verify {
                 self.file[place].display()
             )));
         }
+
         if texts.iter().any(|text| invoice::is_invoice(text)) {
             return self.check_invoices(&self.file, |place, _| Ok(texts[place].clone()));
         }
@@ -163,17 +198,8 @@ impl Verify {
                 self.file[0].display()
             )));
         }
-        let mut proofs = Vec::new();
-        for (file, text) in self.file.iter().zip(&texts) {
-            let file = (texts.len() > 1).then(|| format!("{}, ", file.display()));
-            let place = |line| format!("{}line {line}", file.as_deref().unwrap_or_default());
-            proofs.extend(split(text).into_iter().map(|(line, proof)| (place(line), proof)));
-        }
-        let verdict = match &proofs[..] {
-            [(_, proof)] => check(proof, &trusted),
-            proofs => check_all(proofs, &trusted),
-        };
-        self.print(verdict, &[])
+
+        self.print(seals::check_files(&self.file, &texts, trusted), &[])
     }
 
     fn check_invoices(
@@ -192,10 +218,11 @@ impl Verify {
 
     /// Checks the bill's proof at this place among the files' texts, and the others against it.
     fn check_bill(&self, texts: &[String], place: usize) -> Result<(), Failure> {
-        let Some(genesis) = self.genesis.as_ref().filter(|_| self.keys.is_empty()) else {
+        let (Some(genesis), []) = (&self.genesis, &self.keys[..]) else {
             let message = "a bill is verified against the genesis alone: give --genesis FILE, and no --keys";
             return Err(Failure::Usage(message.to_owned()));
         };
+
         let files = self.file.iter().map(PathBuf::as_path);
         let mut documents: Vec<_> = files.zip(texts.iter().map(String::as_str)).collect();
         let (_, proof) = documents.remove(place);
@@ -244,14 +271,15 @@ impl Verify {
         Ok(verdict)
     }
 
+    /// Prints a verdict, and returns its failure, if any. `flags` are added to the JSON of a valid one.
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
         if self.json {
             let report = match &verdict {
                 Ok(words) => {
                     let mut report = json!({"valid": true});
-                    flags
-                        .iter()
-                        .for_each(|(name, is_set)| report[*name] = json!(is_set));
+                    for (name, is_set) in flags {
+                        report[*name] = json!(is_set);
+                    }
                     report["verdict"] = json!(words);
                     report
                 }
@@ -267,162 +295,4 @@ impl Verify {
 
 pub(super) fn read(file: &Path) -> Result<String, Failure> {
     InputLimit::DEFAULT.read(file, 0)
-}
-
-/// Parses a response of `balancing.proof`.
-///
-/// # Errors
-/// `Usage` if the text is not JSON; `Refused` if it is JSON but not a proof.
-pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
-    serde_json::from_str(text).map_err(|error| {
-        let message = format!("not a proof as returned by balancing.proof: {error}");
-        if error.is_data() {
-            Failure::Refused(message)
-        } else {
-            // A syntax error suggests that the user named the wrong file, or an empty one.
-            Failure::Usage(message)
-        }
-    })
-}
-
-/// Splits a text into its JSON values, each with the number of its first line. From the first text that is not an
-/// object or array, the rest becomes one last item.
-fn split(text: &str) -> Vec<(usize, &str)> {
-    let mut items = Vec::new();
-    let mut line = 1;
-    let mut rest = text;
-    loop {
-        let value = rest.trim_start();
-        if value.is_empty() && !items.is_empty() {
-            return items;
-        }
-        line += rest[..rest.len() - value.len()].matches('\n').count();
-        let mut values = serde_json::Deserializer::from_str(value).into_iter::<IgnoredAny>();
-        let end = match values.next() {
-            Some(Ok(_)) if value.starts_with(['{', '[']) => values.byte_offset(),
-            _ => value.len(),
-        };
-        items.push((line, &value[..end]));
-        line += value[..end].matches('\n').count();
-        rest = &value[end..];
-    }
-}
-
-/// Verifies several proofs and describes the result. Each comes with its location, such as "line 3".
-///
-/// # Errors
-/// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
-fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String, Failure> {
-    let mut assets = BTreeSet::new();
-    let mut epochs = BTreeSet::new();
-    let mut history = History::default();
-    let mut any_endorsed = false;
-    for (place, text) in proofs {
-        let (proof, verified) = verify_one(text, trusted).map_err(|failure| match failure {
-            Failure::Refused(message) => Failure::Refused(format!("{place}: {message}")),
-            Failure::Usage(message) => Failure::Usage(format!("{place}: {message}")),
-            other => other,
-        })?;
-        history.add(&proof, &verified.verdict, &verified.lineage);
-        any_endorsed |= verified.is_endorsed;
-        assets.insert(proof.seal.asset);
-        epochs.insert(proof.seal.epoch);
-    }
-    let conflicts = history.conflicts();
-    if !conflicts.is_empty() {
-        return Err(Failure::Refused(conflicts::describe(&conflicts, proofs)));
-    }
-    Ok(format!(
-        "VALID: all {} seals are final, of {} assets in {} epochs.\n\
-         Proved: enough nodes with {} computed exactly these seals from the same log. Not proved: that the meters told the truth.\n\
-         Only the given seals were checked. To check that none of a study's is missing, verify its folder of results.",
-        proofs.len(),
-        assets.len(),
-        epochs.len(),
-        trust::whose_keys(any_endorsed)
-    ))
-}
-
-/// Verifies one proof and describes the result.
-///
-/// # Errors
-/// `Refused`, saying which part fails.
-pub(super) fn check(proof: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
-    verify_one(proof, trusted).map(|(proof, verified)| words(&proof, &verified))
-}
-
-/// Verifies a proof against what is trusted.
-fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Failure> {
-    let proof = read_proof(text)?;
-    let additions = serde_json::from_str(text).map_err(|error| broken(&error))?;
-    let verify = |keys: &[_]| certificate::verify(&proof, keys);
-    let verified = trusted.verify((&proof.header, &proof.voters), additions, verify)?;
-    Ok((proof, verified))
-}
-
-/// The verdict in words: what is proved, by whom, and what is not.
-fn words(proof: &Proof, verified: &Verified) -> String {
-    let verdict = &verified.verdict;
-    let lineage = &verified.lineage;
-    let keys = trust::whose_keys(verified.is_endorsed);
-    let seal = &proof.seal;
-    let contracts = &seal.contracts;
-    let served = contracts.iter().filter(|contract| contract.energy.get() > 0);
-    let served = match contracts.len() {
-        0 => String::new(),
-        all => format!("; {} of its own {all} contracts delivered", served.count()),
-    };
-    let signers = conflicts::nodes(&verdict.signers);
-    let generation = match lineage.number() {
-        0 => String::new(),
-        number => format!(", generation {number}"),
-    };
-    let statements = match seal.watermark {
-        1 => "1 statement".to_owned(),
-        n => format!("{n} statements"),
-    };
-    let quorums: Vec<String> = verdict
-        .quorums
-        .iter()
-        .map(|(voters, needed)| format!("{needed} of {voters} are needed"))
-        .collect();
-    let held = match verdict.distance {
-        0 => format!("block {}", proof.header.index),
-        1 => format!(
-            "the next block, which contains the hash of block {},",
-            proof.header.index
-        ),
-        steps => format!(
-            "a later block, whose chain of {steps} hashes leads back to block {},",
-            proof.header.index
-        ),
-    };
-    format!(
-        "VALID: version {} of the seal of {} for epoch {} is final.\n\
-         It covers {statements}: {} Wh in, {} Wh out{served}.\n\
-         Its hash {} is recorded in block {} of cluster {}{generation}.\n\
-         {signers} signed {held} with {keys}; {}.\n\
-         Proved: these nodes computed exactly this seal from the same log. Not proved: that the meters told the truth.",
-        seal.version,
-        seal.asset,
-        seal.epoch,
-        seal.energy_in,
-        seal.energy_out,
-        verdict.digest,
-        proof.header.index,
-        proof.header.cluster,
-        quorums.join("; "),
-    )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn proofs_are_split_whether_they_take_one_line_or_many() {
-        assert_eq!(split("{}\n\n{\n}{}\r\n"), [(1, "{}"), (3, "{\n}"), (4, "{}")]);
-        assert_eq!(split("{}\n{\"cut\n{}"), [(1, "{}"), (2, "{\"cut\n{}")]);
-        assert_eq!(split(" \n"), [(2, "")]);
-    }
 }

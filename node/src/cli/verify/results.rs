@@ -8,9 +8,10 @@ use ledger::model::seal::Seal;
 use ledger::query::consistency::History;
 use study::{InputsFound, Results, SealFigures, Seals};
 
-use super::super::Failure;
-use super::super::table::thousands;
-use super::{TrustedKeys, read_proof, verify_one};
+use super::seals::{read_proof, verify_one};
+use super::trust::TrustedKeys;
+use crate::cli::Failure;
+use crate::cli::table::thousands;
 
 /// The file in a folder of results that has the proofs, one a line.
 pub(in crate::cli) const CERTIFICATES: &str = "certificates.ndjson";
@@ -33,24 +34,41 @@ pub(in crate::cli) fn figures(seal: &Seal) -> SealFigures {
     }
 }
 
-/// Returns the verdict in words, and whether trusted keys certify the results.
+/// Results that match their manifest.
+pub(super) struct Verdict {
+    pub(super) words: String,
+    /// Whether trusted keys certify them.
+    pub(super) is_certified: bool,
+}
+
+/// Without `trusted` keys, everything is checked except who signed.
 pub(super) fn check(
     folder: &Path,
     inputs: Option<&Path>,
     trusted: Option<&TrustedKeys>,
-) -> Result<(String, bool), Failure> {
+) -> Result<Verdict, Failure> {
     let results = Results::open(folder).map_err(Failure::Usage)?;
     let (Some(cluster), Some((period, is_whole))) = (results.cluster(), results.period()) else {
-        return check_uncertified(&results, folder, inputs, trusted.is_some()).map(|words| (words, false));
+        let words = check_uncertified(&results, folder, inputs)?;
+        // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
+        if trusted.is_some() {
+            return Err(Failure::Refused(words));
+        }
+        return Ok(Verdict {
+            words,
+            is_certified: false,
+        });
     };
+
     let seals = read_seals(&folder.join(CERTIFICATES), cluster, trusted)?;
     // Check the manifest's sealed digest first, because a changed manifest would otherwise be reported as a changed report.
     results.check_entry(&seals).map_err(Failure::Refused)?;
     let files = results.check_files().map_err(Failure::Refused)?;
     let bills = results.check_seals(&seals).map_err(Failure::Refused)?;
     let found = results.check_inputs(inputs).map_err(Failure::Refused)?;
+
     let count = thousands(seals.values().map(|seals| seals.len() as i128).sum());
-    let (verdict, proved) = match trusted {
+    let (verdict, not_proved) = match trusted {
         Some(_) => (
             "VALID: the results are certified",
             "Not proved: that the meters told the truth.",
@@ -74,17 +92,15 @@ pub(super) fn check(
         format!("All {count} seals that the study should have are present and final."),
         format!("The {bills} bills from {period}, recomputed from the sealed energy and the terms, {scope}."),
         inputs_line(&results, found),
-        proved.to_owned(),
+        not_proved.to_owned(),
     ];
-    Ok((lines.join("\n"), trusted.is_some()))
+    Ok(Verdict {
+        words: lines.join("\n"),
+        is_certified: trusted.is_some(),
+    })
 }
 
-fn check_uncertified(
-    results: &Results,
-    folder: &Path,
-    inputs: Option<&Path>,
-    has_keys: bool,
-) -> Result<String, Failure> {
+fn check_uncertified(results: &Results, folder: &Path, inputs: Option<&Path>) -> Result<String, Failure> {
     let files = results.check_files().map_err(Failure::Refused)?;
     let found = results.check_inputs(inputs).map_err(Failure::Refused)?;
     let mut lines = vec![
@@ -101,12 +117,7 @@ fn check_uncertified(
             "The manifest doesn't mention {CERTIFICATES}, which may be from an earlier run."
         ));
     }
-    // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
-    if has_keys {
-        Err(Failure::Refused(lines.join("\n")))
-    } else {
-        Ok(lines.join("\n"))
-    }
+    Ok(lines.join("\n"))
 }
 
 fn inputs_line(results: &Results, found: InputsFound) -> String {
@@ -141,6 +152,7 @@ fn read_seals(
         ));
     }
     let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
+
     let mut seals = BTreeMap::<u64, Seals>::new();
     let mut history = History::default();
     for (number, line) in (1_u64..).zip(BufReader::new(file).lines()) {
@@ -149,6 +161,7 @@ fn read_seals(
         if line.trim().is_empty() {
             continue;
         }
+
         let verified = match trusted {
             Some(trusted) => verify_one(&line, trusted),
             None => {
@@ -157,6 +170,7 @@ fn read_seals(
         };
         let (proof, verified) = verified.map_err(|failure| invalid(&failure))?;
         history.add(&proof, &verified.verdict, &verified.lineage);
+
         let seal = &proof.seal;
         if seal.cluster.to_string() != cluster {
             return Err(invalid(&format!(
@@ -175,6 +189,7 @@ fn read_seals(
             )));
         }
     }
+
     if history.conflicts().is_empty() {
         Ok(seals)
     } else {

@@ -75,20 +75,26 @@ impl TrustedKeys {
     /// Checks the cluster and generation of a proof's block, and that `verify` accepts a trusted list of keys.
     pub(super) fn verify(
         &self,
-        (header, voters): (&Header, &Voters),
+        header: &Header,
+        voters: &Voters,
         Additions { generation, links }: Additions,
         verify: impl Fn(&[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError>,
     ) -> Result<Verified, Failure> {
-        let of = header.cluster;
-        let cluster = self.genesis.as_ref().map(Genesis::cluster);
-        if let Some(cluster) = cluster.filter(|cluster| *cluster != of) {
+        if let Some(own) = self.genesis.as_ref().map(Genesis::cluster)
+            && own != header.cluster
+        {
             return Err(Failure::Refused(format!(
-                "the proof belongs to cluster {of}, but the genesis belongs to cluster {cluster}"
+                "the proof belongs to cluster {}, but the genesis belongs to cluster {own}",
+                header.cluster
             )));
         }
+
+        // One list that fits is enough. Otherwise, a fault of the proof says more than a wrong list.
         let results = self.lists.iter().map(|keys| verify(keys));
         let best = results.min_by_key(|result| (result.is_err(), result.as_ref().is_err_and(is_wrong_list)));
         let best = best.ok_or_else(|| broken(&"no keys are trusted"))?;
+
+        // If no list fits, the proof's links may still lead from the genesis to its voters.
         let (result, is_endorsed) = match (best, &self.genesis) {
             (Err(error), Some(genesis)) if is_wrong_list(&error) => {
                 let keys = self.linked(genesis, links, voters)?;
@@ -98,6 +104,7 @@ impl TrustedKeys {
             (result, _) => (result, false),
         };
         let verdict = result.map_err(|error| broken(&error))?;
+
         let lineage = match generation {
             Some(generation) if generation.opens(header) => generation.lineage,
             Some(_) => {
