@@ -121,7 +121,7 @@ impl SignedBlocks<'_> {
     }
 }
 
-/// Checks that each header is signed, or is the predecessor of one that is.
+/// Checks that each chain's headers follow one another, and that the signatures of its last are valid.
 fn check_chains<'a>(
     proof: &'a Proof,
     cluster: ClusterId,

@@ -9,8 +9,9 @@
 //! # What `gridseal verify` proves
 //!
 //! The verifier trusts its own copy of the genesis, and that no quorum of the cluster's voters, present or
-//! former, signs what is false. It doesn't trust the sender, and contacts no node. [`Bill::verify`], in
-//! `verify.rs`, establishes the following:
+//! former, signs what is false. It also trusts the present and former admins, who can endorse other voters:
+//! a majority of them in a jointly founded cluster, and otherwise any one. It doesn't trust the sender, and
+//! contacts no node. [`Bill::verify`], in `verify.rs`, establishes the following:
 //!
 //! 1. **The signers are the cluster's voters.** Their keys are in the genesis, or the proof's endorsements
 //!    and recoveries lead to them from there ([`ledger::query::trust`]).
