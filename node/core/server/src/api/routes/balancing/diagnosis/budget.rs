@@ -3,12 +3,19 @@
 /// The search has found only the nearest assets.
 pub(super) struct Exhausted;
 
-/// The work that is left.
-pub(super) struct Budget(pub(super) usize);
+pub(super) struct Budget {
+    remaining_work: usize,
+}
 
 impl Budget {
+    pub(super) fn new(max_work: usize) -> Budget {
+        Budget {
+            remaining_work: max_work,
+        }
+    }
+
     pub(super) fn spend(&mut self, work: usize) -> Result<(), Exhausted> {
-        self.0 = self.0.checked_sub(work).ok_or(Exhausted)?;
+        self.remaining_work = self.remaining_work.checked_sub(work).ok_or(Exhausted)?;
         Ok(())
     }
 }

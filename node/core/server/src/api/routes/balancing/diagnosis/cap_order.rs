@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::caps;
 use super::case::Case;
 use super::deal::Deal;
-use super::dry_runs::{CHECKING, Search, find_epoch};
+use super::dry_runs::{MAX_ROUND_TIME, Search, find_epoch};
 use super::sides::Sides;
 use crate::api::http::{ApiError, ApiRequest};
 use crate::api::reader::Part;
@@ -40,6 +40,7 @@ pub(super) enum CapOrder {
 /// A PPA that delivered in the period or later.
 struct Suspect<'a, 'b> {
     deal: &'b Deal<'a>,
+    /// The epochs whose loss of energy to later ones would affect the period.
     at_risk: EpochSet,
 }
 
@@ -73,17 +74,17 @@ pub(super) async fn of<'a>(
         }
     }
 
-    let end = Instant::now() + MAX_TIME;
+    let latest_start = Instant::now() + MAX_TIME;
     let epochs = whole_terms(case, &suspects).booked_epochs();
     let per_pass = (MAX_HISTORY_EPOCHS / epochs.max(1)).max(1);
     for batch in suspects.chunks(per_pass) {
         let mut histories = raft::block_in_place(|| plan_histories(case, batch));
-        if Instant::now() >= end || histories.is_too_large(case.ledger) {
+        if Instant::now() >= latest_start || histories.is_too_large(case.ledger) {
             continue;
         }
         request.backend.observe(&mut histories).await?;
 
-        let deadline = Instant::now() + CHECKING;
+        let deadline = Instant::now() + MAX_ROUND_TIME;
         for suspect in batch {
             let order = judge(request, case, suspect, &histories, deadline).await?;
             orders.insert(id(suspect.deal), order);
@@ -108,11 +109,13 @@ fn plan_recent(case: &Case<'_>, deals: &[&Deal<'_>]) -> Observations {
     observations
 }
 
+/// Empty observations that span all epochs in which the suspects are active.
 fn whole_terms(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
     let terms = EpochSet::union(suspects.iter().map(|suspect| &suspect.deal.active));
     Observations::new(case.ledger, terms.span(), case.time.days_of(&case.period))
 }
 
+/// Plans to observe when the suspects delivered, and when their readable sides were sealed.
 fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
     let mut observations = whole_terms(case, suspects);
     for Suspect { deal, .. } in suspects {
@@ -130,6 +133,7 @@ fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations
     observations
 }
 
+/// Checks whether a suspect would deliver more in an epoch that was sealed after its cap was used up.
 async fn judge(
     request: &ApiRequest,
     case: &Case<'_>,

@@ -7,6 +7,7 @@ use super::deal::Deal;
 use crate::archive::observations::{CappedEpochs, Observations};
 use crate::base::epoch_set::EpochSet;
 
+/// Plans to observe the deliveries of all versions of a PPA.
 pub(super) fn watch(case: &Case<'_>, deal: &Deal<'_>, observations: &mut Observations) {
     let Some(owner) = case.ledger.asset_number(&deal.terms.asset) else {
         return;

@@ -18,17 +18,17 @@ pub(super) const DAY_MS: u64 = 86_400_000;
 pub(super) struct Time {
     pub(super) epoch_ms: u64,
     /// The first epoch that hasn't ended.
-    pub(super) current: u64,
+    pub(super) current_epoch: u64,
 }
 
 impl Time {
     /// The number of epochs in a day, at least 1.
-    pub(super) fn day(self) -> u64 {
+    pub(super) fn epochs_per_day(self) -> u64 {
         (DAY_MS / self.epoch_ms).max(1)
     }
 
     pub(super) fn days_of(self, period: &Range<u64>) -> Days {
-        Days::new(period.start, self.day())
+        Days::new(period.start, self.epochs_per_day())
     }
 }
 
@@ -75,7 +75,7 @@ impl<'a> Case<'a> {
 
     /// The epochs of the period that have ended.
     pub(super) fn ended(&self) -> Range<u64> {
-        self.period.start..self.time.current.clamp(self.period.start, self.period.end)
+        self.period.start..self.time.current_epoch.clamp(self.period.start, self.period.end)
     }
 
     pub(super) fn may_read(&self, part: Part, asset: &AssetId) -> bool {

@@ -18,8 +18,8 @@ pub(super) struct Deal<'a> {
     pub(super) seller: &'a AssetId,
     pub(super) buyer: &'a AssetId,
     /// The energy that it has delivered in all epochs, in watt-hours.
-    pub(super) delivered: i128,
-    /// Never empty.
+    pub(super) delivered_wh: i128,
+    /// The epochs in which it is served. Never empty.
     pub(super) active: EpochSet,
 }
 
@@ -48,7 +48,7 @@ impl<'a> Deal<'a> {
                 terms,
                 seller,
                 buyer,
-                delivered: *balanced,
+                delivered_wh: *balanced,
                 active,
             });
         }
@@ -63,7 +63,7 @@ impl<'a> Deal<'a> {
         }
     }
 
-    /// Whether this side's meter values limit the delivery.
+    /// Whether this side's meter values limit the delivery (docs/reference/rules.md, "Serving a contract").
     pub(super) fn depends_on(&self, side: &AssetId) -> bool {
         match (self.terms.delivery, self.terms.direction) {
             (Delivery::Firm, _) => false,
@@ -99,12 +99,13 @@ impl<'a> Deal<'a> {
 
     /// Whether its lifetime cap allows another delivery; `None` without a cap.
     pub(super) fn cap_has_room(&self) -> Option<bool> {
-        self.cap_has_room_after(self.delivered)
+        self.cap_has_room_after(self.delivered_wh)
     }
 
     /// Like [`Deal::cap_has_room`], at a time when it had delivered this energy.
-    pub(super) fn cap_has_room_after(&self, delivered: i128) -> Option<bool> {
-        let room = self.terms.energy_total?.wide() - delivered;
-        Some(room >= self.terms.load_min.wide().max(1))
+    pub(super) fn cap_has_room_after(&self, delivered_wh: i128) -> Option<bool> {
+        let room_wh = self.terms.energy_total?.wide() - delivered_wh;
+        // A delivery below `load_min` is refused, so a smaller rest of the cap is of no use.
+        Some(room_wh >= self.terms.load_min.wide().max(1))
     }
 }

@@ -9,11 +9,12 @@ use super::deal::Deal;
 use crate::api::http::{ApiError, ApiRequest};
 
 /// How long one round of dry runs may take.
-pub(super) const CHECKING: Duration = Duration::from_secs(5);
+pub(super) const MAX_ROUND_TIME: Duration = Duration::from_secs(5);
 
 pub(super) enum Search {
     Found(Epoch),
     NotFound,
+    /// The time ran out, or a dry run failed.
     Unfinished,
 }
 

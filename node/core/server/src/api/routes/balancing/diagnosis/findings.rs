@@ -62,7 +62,8 @@ fn unsealed(
 
     let is_forgotten = |epoch: &Epoch| {
         let terms = deal.ppa.terms_in(*epoch);
-        let delivers = cap(terms, 0, deal.delivered) >= terms.load_min.wide().max(1);
+        let cap_wh = cap(terms, 0, deal.delivered_wh);
+        let delivers = cap_wh >= terms.load_min.wide().max(1);
         delivers && !observations.is_booked(*epoch) && !awaited.contains(epoch)
     };
     let ended = deal.active.within(case.ended());

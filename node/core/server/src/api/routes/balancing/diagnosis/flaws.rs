@@ -15,7 +15,7 @@ pub(super) struct Flawed<'a> {
     pub(super) name: AssetId,
     pub(super) side: &'a AssetId,
     /// The place among the case's PPAs of the first one that it affects.
-    pub(super) deal: usize,
+    pub(super) deal_place: usize,
     pub(super) epochs: EpochSet,
     /// The registers that have it, unless that is all of them or the reader may not see them.
     pub(super) labels: BTreeSet<Label>,
@@ -41,7 +41,7 @@ impl<'a> Flaws<'a> {
             needed
                 .entry(meter.number)
                 .or_default()
-                .include(&meter.epochs.within(0..time.current));
+                .include(&meter.epochs.within(0..time.current_epoch));
         }
 
         let mut missing = Vec::new();
@@ -108,7 +108,7 @@ impl<'a> Flawed<'a> {
         Some(Flawed {
             name: check.meter.name.clone(),
             side: check.side,
-            deal: check.deal,
+            deal_place: check.deal_place,
             epochs,
             labels: shown,
         })

@@ -52,11 +52,13 @@ pub(super) fn missing<'a>(
     let fed_in = registers(history, |series| series.feeds_in, period, time)?;
 
     let mut gaps = Gaps::default();
+    // A meter without any energy has no registers, so any of its values will do.
     if drawn.is_empty() && fed_in.is_empty() {
         gaps.epochs = needed.without(&with_any_value);
     }
 
     let mut add = |register: Register<'a>, absent: EpochSet| {
+        // Name the labels only if the meter has other values there. Otherwise the whole meter is missing.
         if !absent.intersection(&with_any_value).is_empty() {
             gaps.labels.extend(register.labels);
         }
@@ -135,9 +137,13 @@ fn registers<'a>(
 /// Whether two labels count different energy. Either it adds up for longer than a change of tariff takes, or on some day both have
 /// energy, and values in exactly the same epochs. A correction under another heading does neither, since it sets the old value to 0.
 fn are_separate(one: &Series, other: &Series, period: &Range<u64>, time: Time) -> bool {
-    let handover = (MAX_HANDOVER_MS / time.epoch_ms).max(1);
+    let handover_epochs = (MAX_HANDOVER_MS / time.epoch_ms).max(1);
     let adding = one.adding.intersection(&other.adding);
-    if adding.ranges().iter().any(|run| run.end - run.start > handover) {
+    if adding
+        .ranges()
+        .iter()
+        .any(|run| run.end - run.start > handover_epochs)
+    {
         return true;
     }
 
@@ -162,6 +168,7 @@ fn usual_rows(present: &EpochSet, days_with_energy: &EpochSet, period: &Range<u6
     }
 }
 
+/// An epoch's number within its UTC day.
 fn time_of_day(epoch: u64, epoch_ms: u64) -> u64 {
     epoch * epoch_ms % DAY_MS / epoch_ms
 }
@@ -214,7 +221,7 @@ mod tests {
 
     const TIME: Time = Time {
         epoch_ms: DAY_MS / 6,
-        current: u64::MAX,
+        current_epoch: u64::MAX,
     };
 
     /// Each text is a label, named after its place: `+` draws, `-` feeds in, and `0` is zero.

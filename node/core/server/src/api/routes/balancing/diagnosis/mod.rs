@@ -30,12 +30,13 @@ use std::ops::Range;
 use ledger::model::contract::Delivery;
 use ledger::{AssetId, ContractId, DryRun, Epoch, Ledger};
 use protocol::request;
-use protocol::response::books::diagnosis::Diagnosis;
+use protocol::response::books::diagnosis::{Cause, Diagnosis};
 use tokio::time::Instant;
 
+use self::cap_order::CapOrder;
 use self::case::{Case, Time};
 use self::deal::Deal;
-use self::dry_runs::{CHECKING, Search, find_epoch};
+use self::dry_runs::{MAX_ROUND_TIME, Search, find_epoch};
 use self::findings::Findings;
 use self::flaws::Flaws;
 use self::sides::Sides;
@@ -75,13 +76,16 @@ async fn diagnose(
 ) -> Result<Vec<Diagnosis>, ApiError> {
     let clock = period.clock(epoch_ms(request));
     let clock = clock.map_err(|error| request.params.invalid(error.field, error.expected))?;
+
+    // A diagnosis can take minutes, so it works on a copy and doesn't hold the ledger's lock.
     let ledger = request.ledger().read_copy();
     let ppas = ledger.list_ppas(None);
-    let now = Time {
+    let time = Time {
         epoch_ms: epoch_ms(request),
-        current: request.backend.clock().get() / epoch_ms(request),
+        current_epoch: request.backend.clock().get() / epoch_ms(request),
     };
-    let case = raft::block_in_place(|| Case::new(&ledger, &ppas, request.reader, asset, period.range(), now));
+    let case =
+        raft::block_in_place(|| Case::new(&ledger, &ppas, request.reader, asset, period.range(), time));
 
     let mut sides = Sides::default();
     let mut flaws = Flaws::default();
@@ -96,8 +100,8 @@ async fn diagnose(
     }
     let mut waiting = raft::block_in_place(|| waiting::of(&case, &sides));
 
-    let deadline = Instant::now() + CHECKING;
-    let time = |epoch| clock.show(epoch);
+    let deadline = Instant::now() + MAX_ROUND_TIME;
+    let show_time = |epoch| clock.show(epoch);
     let diagnosis = |id: &ContractId, active, causes| Diagnosis {
         contract_id: id.to_string(),
         causes,
@@ -105,29 +109,19 @@ async fn diagnose(
         checked_before: is_checked.then_some(case.ended().end),
     };
     let mut diagnoses = Vec::new();
-    let about_values = wording::flaws(&case, &sides, &flaws, &time);
+    let about_values = wording::flaws(&case, &sides, &flaws, &show_time);
     for (place, mut causes) in about_values.into_iter().enumerate() {
         let deal = &case.deals[place];
         let found = &findings[place];
         let id = &deal.terms.id;
 
         let resealing = try_resealing(request, deal, &found.capped, deadline).await?;
-        causes.extend(wording::warnings(&case, deal, found, resealing, &time));
-        if deal.is_used_up_in(&case.period) {
-            causes.push(wording::used_up_cap(deal, cap_orders.get(id).copied()));
-        }
-        for rival in sides
-            .used_up_rivals
-            .values()
-            .filter(|rival| rival.affects == place)
-        {
-            let order = cap_orders[&rival.deal.terms.id];
-            causes.extend(wording::rivals_cap(deal, &rival.deal, order));
-        }
+        causes.extend(wording::warnings(&case, deal, found, resealing, &show_time));
+        causes.extend(used_up_caps(&case, &sides, place, &cap_orders));
         for what in waiting.remove(id).unwrap_or_default() {
             causes.push(wording::waiting(id, what));
         }
-        causes.extend(wording::notes(&case, deal, found, &time));
+        causes.extend(wording::notes(&case, deal, found, &show_time));
 
         let is_active = deal.is_active_within(&case.period);
         if is_active || !causes.is_empty() {
@@ -135,6 +129,7 @@ async fn diagnose(
         }
     }
 
+    // What is left concerns PPAs that aren't among the case's, such as proposals.
     for (id, all) in waiting {
         let causes = all.into_iter().map(|what| wording::waiting(id, what));
         diagnoses.push(diagnosis(id, false, causes.collect()));
@@ -142,6 +137,29 @@ async fn diagnose(
     Ok(diagnoses)
 }
 
+/// The causes about the used-up caps of the case's PPA at this place, and of the rivals that affect it.
+fn used_up_caps(
+    case: &Case<'_>,
+    sides: &Sides<'_>,
+    place: usize,
+    orders: &BTreeMap<&ContractId, CapOrder>,
+) -> Vec<Cause> {
+    let deal = &case.deals[place];
+    let mut causes = Vec::new();
+    if deal.is_used_up_in(&case.period) {
+        causes.push(wording::used_up_cap(deal, orders.get(&deal.terms.id).copied()));
+    }
+
+    for rival in sides.used_up_rivals.values() {
+        if rival.affects == place {
+            let order = orders[&rival.deal.terms.id];
+            causes.extend(wording::rivals_cap(deal, &rival.deal, order));
+        }
+    }
+    causes
+}
+
+/// Reads the period's epochs, and evaluates what they show about the meters and the PPAs.
 async fn investigate<'a>(
     request: &ApiRequest,
     case: &Case<'a>,
@@ -156,7 +174,8 @@ async fn investigate<'a>(
     }))
 }
 
-/// Gives up the look-back rather than any of the period.
+/// Observes the meters in the period and on the days before it. If that is too much, it observes only the
+/// period.
 async fn observe_meters<'a>(
     request: &ApiRequest,
     case: &Case<'a>,
@@ -179,7 +198,7 @@ async fn observe_meters<'a>(
 
 /// It takes several days to recognise a night, so the gaps of a short period get a second look.
 async fn excuse_nights(request: &ApiRequest, case: &Case<'_>, flaws: &mut Flaws<'_>) -> Result<(), ApiError> {
-    let day = case.time.day();
+    let day = case.time.epochs_per_day();
     let ended = case.ended();
     let wider = ended.start.saturating_sub(day)..ended.end + day;
     let is_short = ended.end - ended.start < 2 * day && wider.end - wider.start <= MOST_EPOCHS;
@@ -203,22 +222,22 @@ fn is_for_payment(case: &Case<'_>) -> bool {
     !case.ledger.is_study_asset(case.asset)
 }
 
+/// Finds out whether sealing one of these epochs again would make the PPA deliver more.
 async fn try_resealing(
     request: &ApiRequest,
     deal: &Deal<'_>,
     epochs: &[Epoch],
     deadline: Instant,
 ) -> Result<Resealing, ApiError> {
-    Ok(
-        match find_epoch(request, deal, epochs, deadline, DryRun::delivers_more).await? {
-            Search::Found(epoch) if has_capped_pool(&request.ledger(), epoch) => {
-                Resealing::DeliversMoreIfForced(epoch.get())
-            }
-            Search::Found(_) => Resealing::DeliversMore,
-            Search::NotFound => Resealing::ChangesNothing,
-            Search::Unfinished => Resealing::Unchecked,
-        },
-    )
+    let search = find_epoch(request, deal, epochs, deadline, DryRun::delivers_more).await?;
+    Ok(match search {
+        Search::Found(epoch) if has_capped_pool(&request.ledger(), epoch) => {
+            Resealing::DeliversMoreIfForced(epoch.get())
+        }
+        Search::Found(_) => Resealing::DeliversMore,
+        Search::NotFound => Resealing::ChangesNothing,
+        Search::Unfinished => Resealing::Unchecked,
+    })
 }
 
 fn has_capped_pool(ledger: &Ledger, epoch: Epoch) -> bool {

@@ -26,7 +26,7 @@ pub(super) struct Dependency<'a> {
     /// The asset from which the search came to it.
     via: &'a AssetId,
     /// The place among the case's PPAs of the one that leads there.
-    pub(super) deal: usize,
+    pub(super) deal_place: usize,
     /// The epochs in which all PPAs on the way are active, and no shorter way is.
     pub(super) epochs: EpochSet,
 }
@@ -76,18 +76,12 @@ impl<'a> Sides<'a> {
             }
         }
 
-        let mut budget = Budget(MAX_WORK);
+        let mut budget = Budget::new(MAX_WORK);
         while !level.is_empty() {
             let assets = BTreeSet::from_iter(level.iter().map(|dependency| dependency.side));
             let deals = Deal::involving(case.ppas, &assets);
-            let mut by_side = BTreeMap::from_iter(assets.into_iter().map(|side| (side, Vec::new())));
-            for deal in deals.iter().filter(|deal| deal.is_active_within(window)) {
-                for side in [deal.seller, deal.buyer] {
-                    if let Some(own) = by_side.get_mut(side) {
-                        own.push(deal);
-                    }
-                }
-            }
+            let by_side = active_by_side(assets, &deals, window);
+
             for (side, deals) in &by_side {
                 if resells(case, side, deals) {
                     self.resellers.insert(side);
@@ -96,44 +90,60 @@ impl<'a> Sides<'a> {
             for from in &level {
                 self.note_hidden_rivals(case, from, &by_side[from.side]);
             }
+
+            // Record the level first, so that it counts even if the budget ends here.
             self.dependencies.extend(level.iter().cloned());
             budget.spend(case.ppas.len())?;
 
             for from in std::mem::take(&mut level) {
-                let is_readable = case.may_read(Part::Whole, from.side);
-                for deal in &by_side[from.side] {
-                    let side = deal.other_side(from.side);
-                    let epochs = from.epochs.intersection(&deal.active);
-                    let known = self.epochs.get(side).map_or(0, |known| known.ranges().len());
-                    budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known)?;
-
-                    if !is_readable && !case.may_read(Part::Whole, side) {
-                        continue;
-                    }
-
-                    let is_own = deal.seller == case.asset || deal.buyer == case.asset;
-                    if !is_own && !epochs.is_empty() && deal.cap_has_room() == Some(false) {
-                        let terms = deal.terms;
-                        self.used_up_rivals.entry(&terms.id).or_insert_with(|| Rival {
-                            deal: Deal::clone(deal),
-                            affects: from.deal,
-                        });
-                    }
-                    if deal.depends_on(side) {
-                        level.extend(self.reach(side, from.side, from.deal, &epochs));
-                    }
-                }
+                self.follow(case, &from, &by_side[from.side], &mut budget, &mut level)?;
             }
         }
         Ok(())
     }
 
-    /// `None` if the side already counts in all these epochs.
+    /// Follows the `deals` of a dependency's side, and adds their other sides to `next_level`.
+    fn follow(
+        &mut self,
+        case: &Case<'a>,
+        from: &Dependency<'a>,
+        deals: &[&Deal<'a>],
+        budget: &mut Budget,
+        next_level: &mut Vec<Dependency<'a>>,
+    ) -> Result<(), Exhausted> {
+        let is_readable = case.may_read(Part::Whole, from.side);
+        for deal in deals {
+            let side = deal.other_side(from.side);
+            let epochs = from.epochs.intersection(&deal.active);
+            let known_ranges = self.epochs.get(side).map_or(0, |known| known.ranges().len());
+            budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known_ranges)?;
+
+            if !is_readable && !case.may_read(Part::Whole, side) {
+                continue;
+            }
+
+            let is_own = deal.seller == case.asset || deal.buyer == case.asset;
+            if !is_own && !epochs.is_empty() && deal.cap_has_room() == Some(false) {
+                let terms = deal.terms;
+                self.used_up_rivals.entry(&terms.id).or_insert_with(|| Rival {
+                    deal: Deal::clone(deal),
+                    affects: from.deal_place,
+                });
+            }
+            if deal.depends_on(side) {
+                next_level.extend(self.reach(side, from.side, from.deal_place, &epochs));
+            }
+        }
+        Ok(())
+    }
+
+    /// Records that a side counts in these epochs. `None` if it already counts in all of them, or is the
+    /// root.
     fn reach(
         &mut self,
         side: &'a AssetId,
         via: &'a AssetId,
-        deal: usize,
+        deal_place: usize,
         epochs: &EpochSet,
     ) -> Option<Dependency<'a>> {
         let known = self.epochs.entry(side).or_default();
@@ -146,7 +156,7 @@ impl<'a> Sides<'a> {
         Some(Dependency {
             side,
             via,
-            deal,
+            deal_place,
             epochs,
         })
     }
@@ -176,6 +186,23 @@ impl<'a> Sides<'a> {
             }
         }
     }
+}
+
+/// The PPAs of each of these sides that are active in the window.
+fn active_by_side<'a, 'b>(
+    sides: BTreeSet<&'a AssetId>,
+    deals: &'b [Deal<'a>],
+    window: &Range<u64>,
+) -> BTreeMap<&'a AssetId, Vec<&'b Deal<'a>>> {
+    let mut by_side = BTreeMap::from_iter(sides.into_iter().map(|side| (side, Vec::new())));
+    for deal in deals.iter().filter(|deal| deal.is_active_within(window)) {
+        for side in [deal.seller, deal.buyer] {
+            if let Some(own) = by_side.get_mut(side) {
+                own.push(deal);
+            }
+        }
+    }
+    by_side
 }
 
 /// Whether a side with these PPAs both buys and sells.

@@ -42,8 +42,8 @@ pub(super) struct Meter {
 pub(super) struct Check<'a> {
     pub(super) meter: Meter,
     pub(super) side: &'a AssetId,
-    /// A place among the case's PPAs.
-    pub(super) deal: usize,
+    /// The place among the case's PPAs of the one that leads to the side.
+    pub(super) deal_place: usize,
     /// Whether it should have values even if the window has none. A group or a reseller needn't.
     pub(super) is_expected: bool,
 }
@@ -78,7 +78,7 @@ impl<'a> Survey<'a> {
         sides: &Sides<'a>,
         period: &Range<u64>,
     ) -> Option<Survey<'a>> {
-        let day = case.time.day();
+        let day = case.time.epochs_per_day();
         let length = (period.end - period.start).clamp(day, MAX_LOOK_BACK_DAYS * day);
         let earlier = period.start.saturating_sub(length)..period.start;
 
@@ -154,6 +154,7 @@ impl<'a> Survey<'a> {
     }
 }
 
+/// The number of meters that can be examined over this window.
 fn max_meters(window: &Range<u64>) -> usize {
     MAX_WORK / window.clone().count().max(MIN_METER_WORK)
 }
@@ -164,7 +165,7 @@ fn find_checks<'a>(
     sides: &Sides<'a>,
     period: &Range<u64>,
 ) -> (Vec<Check<'a>>, Result<(), Exhausted>) {
-    let mut budget = Budget(max_meters(period));
+    let mut budget = Budget::new(max_meters(period));
     let mut checks = Vec::new();
     for dependency in &sides.dependencies {
         let restrict = |below: &AssetId, epochs: EpochSet| {
@@ -172,6 +173,7 @@ fn find_checks<'a>(
             if sides.is_hidden_rival(dependency, below) {
                 return EpochSet::default();
             }
+            // An asset that is a side itself gets its own check for those epochs.
             match sides.epochs.get(below) {
                 Some(as_a_side) => epochs.without(as_a_side),
                 None => epochs,
@@ -190,7 +192,7 @@ fn find_checks<'a>(
             checks.push(Check {
                 is_expected: case.ledger.has_reported(&meter.id) || !needs_no_meter,
                 side: dependency.side,
-                deal: dependency.deal,
+                deal_place: dependency.deal_place,
                 meter,
             });
         }
@@ -204,7 +206,7 @@ fn find_checks<'a>(
 /// Lists an asset and all that are below it in the period, as far as the budget allows.
 pub(super) fn meters_of(case: &Case<'_>, top: &AssetId) -> (Vec<Meter>, Result<(), Exhausted>) {
     let billed = EpochSet::from(case.period.clone());
-    let mut budget = Budget(max_meters(&case.period));
+    let mut budget = Budget::new(max_meters(&case.period));
     descend(case, top, billed, &mut budget, |_, epochs| epochs)
 }
 
@@ -218,9 +220,9 @@ fn descend(
 ) -> (Vec<Meter>, Result<(), Exhausted>) {
     let mut meters = Vec::new();
     let mut seen = BTreeMap::<AssetId, EpochSet>::new();
-    let mut open = VecDeque::from([(top.clone(), top.clone(), epochs)]);
+    let mut queue = VecDeque::from([(top.clone(), top.clone(), epochs)]);
     let mut outcome = budget.spend(1);
-    while let Some((id, name, epochs)) = open.pop_front() {
+    while let Some((id, name, epochs)) = queue.pop_front() {
         let Some(number) = case.ledger.asset_number(&id) else {
             continue;
         };
@@ -246,7 +248,7 @@ fn descend(
             } else {
                 &name
             };
-            open.push_back((below.clone(), shown.clone(), new));
+            queue.push_back((below.clone(), shown.clone(), new));
         }
 
         meters.push(Meter {

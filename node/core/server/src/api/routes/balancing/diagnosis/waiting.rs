@@ -35,19 +35,32 @@ struct Effect<'a> {
 }
 
 /// What waits, by the billed asset's PPA that it concerns.
-pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> BTreeMap<&'a ContractId, BTreeSet<Waiting>> {
-    let access = case.ledger.access();
-    let is_own = |terms: &Terms| terms.asset == *case.asset || terms.partner == *case.asset;
-    let is_in_period =
-        |epochs: &Range<u64>| epochs.start.max(case.period.start) < epochs.end.min(case.period.end);
-    let mut found = BTreeMap::<_, BTreeSet<_>>::new();
+type ByPpa<'a> = BTreeMap<&'a ContractId, BTreeSet<Waiting>>;
 
+pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> ByPpa<'a> {
+    let mut found = ByPpa::new();
+    add_proposals(case, &mut found);
+    add_pending_actions(case, sides, &mut found);
+
+    // Once the billed side has signed a PPA, it is no longer a mere offer.
+    for all in found.values_mut() {
+        if all.contains(&Waiting::Signed) {
+            all.remove(&Waiting::Offered);
+        }
+    }
+    found
+}
+
+/// Adds the billed asset's proposals that can still be confirmed (docs/reference/rules.md, "Contracts between
+/// two parties").
+fn add_proposals<'a>(case: &Case<'a>, found: &mut ByPpa<'a>) {
     for place in 0..case.ppas.len() {
         let terms = case.ppas.ppa(place).terms();
-        if is_own(terms) && confirming(case, &terms.id).is_some_and(|effect| is_in_period(&effect.epochs)) {
-            let is_offered = access
-                .agreement(&terms.id)
-                .is_some_and(|agreement| agreement.offered_to == *case.asset);
+        if is_own(case, terms)
+            && confirming(case, &terms.id).is_some_and(|effect| is_in_period(case, &effect.epochs))
+        {
+            let agreement = case.ledger.access().agreement(&terms.id);
+            let is_offered = agreement.is_some_and(|agreement| agreement.offered_to == *case.asset);
             let waiting = if is_offered {
                 Waiting::Offered
             } else {
@@ -56,13 +69,20 @@ pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> BTreeMap<&'a Contrac
             found.entry(&terms.id).or_default().insert(waiting);
         }
     }
+}
 
+/// Adds the actions that lack signatures (docs/reference/rules.md, "Pending actions").
+fn add_pending_actions<'a>(case: &Case<'a>, sides: &Sides<'a>, found: &mut ByPpa<'a>) {
+    let access = case.ledger.access();
     // Reversed, so that the nearest way to a side wins.
-    let ways = BTreeMap::from_iter(sides.dependencies.iter().rev().map(|way| (way.side, way.deal)));
+    let ways = sides.dependencies.iter().rev();
+    let deal_places = BTreeMap::from_iter(ways.map(|way| (way.side, way.deal_place)));
+
     for (digest, pending, missing) in case.ledger.pending_actions() {
         if !may_see(case.ledger, case.reader, pending, &missing) {
             continue;
         }
+        // A deferred action applies from this epoch on anyway, so its approval changes only earlier ones.
         let in_force_from = case.ledger.deferred_until(&digest).map_or(EPOCHS, Epoch::get);
         let has_signed = pending
             .signers()
@@ -75,47 +95,48 @@ pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> BTreeMap<&'a Contrac
             is_new,
         } in effects(case, pending.action())
         {
-            if !is_in_period(&(epochs.start..epochs.end.min(in_force_from))) {
+            if !is_in_period(case, &(epochs.start..epochs.end.min(in_force_from))) {
                 continue;
             }
 
-            if is_own(terms) {
-                let waiting = match (is_new, has_signed) {
-                    (false, _) => Waiting::Change,
-                    (true, true) => Waiting::Signed,
-                    (true, false) => Waiting::Offered,
+            if is_own(case, terms) {
+                let waiting = if !is_new {
+                    Waiting::Change
+                } else if has_signed {
+                    Waiting::Signed
+                } else {
+                    Waiting::Offered
                 };
                 found.entry(&terms.id).or_default().insert(waiting);
             } else if (is_asked || has_signed || case.reader.reads_contract(case.ledger, terms))
-                && let Some(deal) = ways.get(&terms.asset).or(ways.get(&terms.partner))
+                && let Some(place) = deal_places.get(&terms.asset).or(deal_places.get(&terms.partner))
             {
                 let waiting = if is_new {
                     Waiting::NewRival
                 } else {
                     Waiting::RivalChange
                 };
-                found
-                    .entry(&case.deals[*deal].terms.id)
-                    .or_default()
-                    .insert(waiting);
+                let affected = &case.deals[*place].terms.id;
+                found.entry(affected).or_default().insert(waiting);
             }
         }
     }
+}
 
-    for all in found.values_mut() {
-        if all.contains(&Waiting::Signed) {
-            all.remove(&Waiting::Offered);
-        }
-    }
-    found
+fn is_own(case: &Case<'_>, terms: &Terms) -> bool {
+    terms.asset == *case.asset || terms.partner == *case.asset
+}
+
+fn is_in_period(case: &Case<'_>, epochs: &Range<u64>) -> bool {
+    epochs.start.max(case.period.start) < epochs.end.min(case.period.end)
 }
 
 fn effects<'a>(case: &Case<'a>, action: &'a Action) -> Vec<Effect<'a>> {
     // A request without a date that needs another party applies from the epoch after its approval.
-    let next = case.time.current + 1;
+    let next_epoch = case.time.current_epoch + 1;
     let adding = |terms: &'a Terms| Effect {
         terms,
-        epochs: terms.valid_from.map_or(next, Epoch::get)..expiry(terms),
+        epochs: terms.valid_from.map_or(next_epoch, Epoch::get)..expiry(terms),
         is_new: true,
     };
     let ordering =
@@ -126,14 +147,14 @@ fn effects<'a>(case: &Case<'a>, action: &'a Action) -> Vec<Effect<'a>> {
         Action::AddContracts { contracts } => contracts.iter().map(|new| adding(&new.terms)).collect(),
         Action::ConfirmContract { contract, .. } => Vec::from_iter(confirming(case, contract)),
         Action::ChangeContract { contract, change } => {
-            Vec::from_iter(setting_status(case, contract, *change, next))
+            Vec::from_iter(setting_status(case, contract, *change, next_epoch))
         }
         Action::ChangeContractFrom {
             contract,
             change,
             valid_from,
         } => Vec::from_iter(setting_status(case, contract, *change, valid_from.get())),
-        Action::SetMeritOrder { contracts, .. } => ordering(contracts, next),
+        Action::SetMeritOrder { contracts, .. } => ordering(contracts, next_epoch),
         Action::SetMeritOrderFrom {
             contracts,
             valid_from,
@@ -148,7 +169,7 @@ fn effects<'a>(case: &Case<'a>, action: &'a Action) -> Vec<Effect<'a>> {
             Vec::from_iter(changing(
                 case,
                 id,
-                replacement.valid_from.map_or(next, Epoch::get),
+                replacement.valid_from.map_or(next_epoch, Epoch::get),
             ))
         }
         _ => Vec::new(),
@@ -163,11 +184,12 @@ fn confirming<'a>(case: &Case<'a>, id: &ContractId) -> Option<Effect<'a>> {
     }
 
     let mut epochs = ppa.lifetime();
+    // A proposal without a date is active only from the epoch after its confirmation.
     if let Some(agreement) = case.ledger.access().agreement(id)
         && let Action::ProposeContract { terms, .. } = &agreement.proposal.action
         && terms.valid_from.is_none()
     {
-        epochs.start = case.time.current + 1;
+        epochs.start = case.time.current_epoch + 1;
     }
     Some(Effect {
         terms: ppa.terms(),
@@ -204,6 +226,7 @@ fn is_proposal(ppa: Ppa<'_>) -> bool {
         .all(|(_, status)| *status == Status::Proposed)
 }
 
+/// The first epoch after the terms' `valid_until`.
 fn expiry(terms: &Terms) -> u64 {
     terms.valid_until.map_or(EPOCHS, |last| last.get() + 1)
 }

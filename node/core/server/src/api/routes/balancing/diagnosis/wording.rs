@@ -34,6 +34,14 @@ pub(super) enum Resealing {
     Unchecked,
 }
 
+/// One kind of flaw: the meters that have it, and the words for it.
+struct FlawKind<'a> {
+    meters: &'a [Flawed<'a>],
+    code: &'static str,
+    verb: &'static str,
+    remedy: &'static str,
+}
+
 /// What is wrong with the meter values, and what wasn't checked, for each of the case's PPAs.
 pub(super) fn flaws(
     case: &Case<'_>,
@@ -42,33 +50,41 @@ pub(super) fn flaws(
     time: ShowTime<'_>,
 ) -> Vec<Vec<Cause>> {
     let kinds = [
-        (
-            &flaws.missing,
-            Cause::MISSING_VALUES,
-            "lacks",
-            "They count as 0. Have them imported or sent, and then seal and bill again. For a register that has ended or began \
-             later, add its column with zeros to the meter's own file, or send 0 under its label",
-        ),
-        (
-            &flaws.estimated,
-            Cause::ESTIMATED_VALUES,
-            "rests on estimated",
-            "Once measured values are imported or sent, seal and bill again",
-        ),
-        (
-            &flaws.cleared,
-            "cleared_values",
-            "rests on cleared",
-            "Have the right values imported, or 0 if there was no energy, and then seal and bill again. If a label was \
-             a mistake, import the meter's own file again with --replace-label LABEL",
-        ),
+        FlawKind {
+            meters: &flaws.missing,
+            code: Cause::MISSING_VALUES,
+            verb: "lacks",
+            remedy: "They count as 0. Have them imported or sent, and then seal and bill again. For a \
+                     register that has ended or began later, add its column with zeros to the meter's own \
+                     file, or send 0 under its label",
+        },
+        FlawKind {
+            meters: &flaws.estimated,
+            code: Cause::ESTIMATED_VALUES,
+            verb: "rests on estimated",
+            remedy: "Once measured values are imported or sent, seal and bill again",
+        },
+        FlawKind {
+            meters: &flaws.cleared,
+            code: "cleared_values",
+            verb: "rests on cleared",
+            remedy: "Have the right values imported, or 0 if there was no energy, and then seal and bill \
+                     again. If a label was a mistake, import the meter's own file again with \
+                     --replace-label LABEL",
+        },
     ];
 
     let mut causes = vec![Vec::new(); case.deals.len()];
-    for (all, code, verb, remedy) in kinds {
+    for FlawKind {
+        meters,
+        code,
+        verb,
+        remedy,
+    } in kinds
+    {
         let mut by_deal = BTreeMap::<_, Vec<_>>::new();
-        for flawed in all {
-            by_deal.entry(flawed.deal).or_default().push(flawed);
+        for flawed in meters {
+            by_deal.entry(flawed.deal_place).or_default().push(flawed);
         }
 
         for (place, flawed) in by_deal {
@@ -82,6 +98,7 @@ pub(super) fn flaws(
         }
     }
 
+    // The limits of the check concern the whole bill, so each is reported with only one PPA.
     if (flaws.is_partial || flaws.lacks_look_back)
         && let Some(place) = case
             .deals
@@ -93,7 +110,7 @@ pub(super) fn flaws(
 
     let mut dependencies = sides.dependencies.iter();
     if let Some(first) = dependencies.find(|dependency| !case.may_read(Part::Whole, dependency.side)) {
-        causes[first.deal].push(unchecked_partners(case, sides));
+        causes[first.deal_place].push(unchecked_partners(case, sides));
     }
     causes
 }
@@ -156,8 +173,8 @@ pub(super) fn rivals_cap(deal: &Deal<'_>, rival: &Deal<'_>, order: CapOrder) -> 
 }
 
 fn has_used_up(deal: &Deal<'_>) -> String {
-    let total = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
-    format!("has used up its lifetime cap of {total} kWh")
+    let total_kwh = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
+    format!("has used up its lifetime cap of {total_kwh} kWh")
 }
 
 fn about_order(id: &ContractId, order: CapOrder, fact: &str, note_code: &str) -> Cause {
@@ -216,6 +233,7 @@ pub(super) fn waiting(id: &ContractId, waiting: Waiting) -> Cause {
     Cause::warning(code, message)
 }
 
+/// The warnings about a PPA's epochs that should be sealed, or sealed again.
 pub(super) fn warnings(
     case: &Case<'_>,
     deal: &Deal<'_>,
@@ -231,7 +249,7 @@ pub(super) fn warnings(
         let message = format!(
             "the firm PPA {id} is not billed {}, which have no meter values and were never sealed. {}",
             during(&found.unsealed, time),
-            seal(case, span.start, span.end - 1)
+            seal_advice(case, span.start, span.end - 1)
         );
         causes.push(Cause::warning("firm_unsealed", message));
     }
@@ -251,7 +269,7 @@ pub(super) fn warnings(
         Resealing::DeliversMoreIfForced(epoch) => format!(
             "Run `gridseal call balancing.sealEpoch epoch={epoch}`, which can also move the shares of pools, and bill again"
         ),
-        _ => seal(
+        _ => seal_advice(
             case,
             span.start.max(case.period.start),
             span.end.min(case.period.end) - 1,
@@ -262,6 +280,7 @@ pub(super) fn warnings(
     causes
 }
 
+/// The notes that explain a small delivery: the PPA's dates, and a side without energy.
 pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: ShowTime<'_>) -> Vec<Cause> {
     let id = quoted_id(&deal.terms.id);
     let asset = quoted_id(case.asset);
@@ -292,6 +311,7 @@ pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: Sh
     causes
 }
 
+/// Names the first few flawed meters, each with its epochs.
 fn list(deal: &Deal<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
     let mut parts = Vec::new();
     for one in flawed.iter().take(MAX_NAMED) {
@@ -332,7 +352,8 @@ fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
     )
 }
 
-fn seal(case: &Case<'_>, first: u64, last: u64) -> String {
+fn seal_advice(case: &Case<'_>, first: u64, last: u64) -> String {
+    // Sealing whole epochs needs that role (docs/reference/rules.md, "Roles").
     if !case.reader.has_everywhere(case.ledger, &[Role::Operator]) {
         return format!(
             "Ask a party with the role `operator` on `*` to seal the epochs from {first} to {last}, and bill again"
