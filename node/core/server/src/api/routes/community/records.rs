@@ -1,5 +1,7 @@
 //! Adds records, and lists communities, their documents and their runs.
 
+use std::collections::BTreeMap;
+
 use billing::layout::Ids;
 use ledger::AssetId;
 use ledger::crypto::jws::base64url;
@@ -51,18 +53,22 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     Ok(ApiResponse::json(Communities { communities }))
 }
 
+/// `None` unless the asset is a community of which the reader may read something.
 fn listed(request: &ApiRequest, asset: &AssetId) -> Option<ListedCommunity> {
     let community = Community::now(&request.ledger(), asset).ok()?;
     let mut terms = community.newest_terms().ok()?;
+
     let ledger = request.ledger();
     let viewer = Viewer::new(&ledger, request.reader, Ids::of(asset)?);
     terms.members.retain(|member| viewer.reads(&ledger, &member.id));
-    let begun = months(
-        terms.calendar.month(terms.start),
-        terms.calendar.month(ledger.epoch_now().get()),
-    );
+    let first_month = terms.calendar.month(terms.start);
+    let current_month = terms.calendar.month(ledger.epoch_now().get());
     drop(ledger);
-    let begun = begun.filter(|month| {
+    if !viewer.reads_all && terms.members.is_empty() {
+        return None;
+    }
+
+    let with_members = months(first_month, current_month).filter(|month| {
         let period = terms.epochs(*month);
         terms
             .members
@@ -73,12 +79,12 @@ fn listed(request: &ApiRequest, asset: &AssetId) -> Option<ListedCommunity> {
         .members
         .iter()
         .filter_map(|member| viewer.ids.member(&member.id).ok());
-    (viewer.reads_all || !terms.members.is_empty()).then(|| ListedCommunity {
+    Some(ListedCommunity {
         community: asset.to_string(),
         operator: viewer.reads_all,
         currency: terms.currency.clone(),
         members: members.map(|asset| asset.to_string()).collect(),
-        months: begun.map(|month| month.to_string()).collect(),
+        months: with_members.map(|month| month.to_string()).collect(),
         runs: community.runs.len(),
     })
 }
@@ -87,18 +93,22 @@ async fn documents(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let viewer = Viewer::of(&request)?;
     let with_content = request.params.optional("content", parse::flag)?.unwrap_or(false);
     viewer.require_all()?;
+
     let records = request
         .ledger()
         .records(&viewer.ids.community())
         .cloned()
         .unwrap_or_default();
-    let newest: std::collections::BTreeMap<_, _> = records
+    // A later version of a name overwrites the earlier one.
+    let newest: BTreeMap<_, _> = records
         .documents()
-        .map(|(_, one)| (one.name.clone(), one.version))
+        .map(|(_, document)| (document.name.clone(), document.version))
         .collect();
     let is_shown = move |document: &Document| with_content && newest[&document.name] == document.version;
+
     let shown = records.documents().filter(|(_, document)| is_shown(document));
     let bytes: usize = shown.map(|(_, document)| 3 * document.content.len()).sum();
+
     Ok(ApiResponse::document("application/json", bytes, async move {
         let documents = records.documents().map(|(when, document)| ListedDocument {
             name: document.name.clone(),
@@ -124,12 +134,17 @@ async fn runs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .map(|named| viewer.require_member(&request, &named))
         .transpose()?;
     let community = Community::now(&request.ledger(), &viewer.ids.community())?;
+
     let runs = community.runs.iter().filter_map(|recorded| {
         let run = &recorded.run;
         let totals = &recorded.summary.totals;
         let ledger = request.ledger();
+        // A run is listed only if it bills the named member, or else somebody whom the reader may read.
         let total = match &member {
-            Some(member) => Some(totals.iter().find(|(id, _)| id == member)?.1),
+            Some(member) => {
+                let (_, total) = totals.iter().find(|(id, _)| id == member)?;
+                Some(*total)
+            }
             None if viewer.reads_all || totals.iter().any(|(id, _)| viewer.reads(&ledger, id)) => None,
             None => return None,
         };

@@ -46,6 +46,7 @@ fn month(json: &Json) -> Result<Month, ParseError> {
     month.ok_or_else(|| ParseError::Expected(MONTH.about.to_owned()))
 }
 
+/// The JSON of a finished run's result.
 fn done(result: impl Serialize) -> String {
     serde_json::to_string(&Polled {
         done: true,
@@ -55,14 +56,21 @@ fn done(result: impl Serialize) -> String {
     .unwrap_or_default()
 }
 
-/// Polls a run, and responds with its progress or with what `write` makes of it, in about `bytes` bytes.
-async fn respond(
-    request: &ApiRequest,
-    (query, is_final): (Query, bool),
-    (media, bytes): (&'static str, impl FnOnce(usize) -> usize),
+/// Starts or polls a run that the voters don't sign.
+async fn poll_unsigned(request: &ApiRequest, query: Query) -> Result<RunStatus, ApiError> {
+    let is_final = false;
+    Ok(request.backend.billing_run(query, is_final).await?)
+}
+
+/// Responds with a run's progress, or with what `write` makes of its result. `bytes` estimates the memory for
+/// that from the number of invoices.
+fn respond(
+    status: RunStatus,
+    media: &'static str,
+    bytes: impl FnOnce(usize) -> usize,
     write: impl FnOnce(&Finished) -> Result<String, ApiError> + Send + 'static,
-) -> Result<ApiResponse, ApiError> {
-    Ok(match request.backend.billing_run(query, is_final).await? {
+) -> ApiResponse {
+    match status {
         RunStatus::Running(progress) => ApiResponse::json(Polled::<()> {
             done: false,
             progress: Some(progress.snapshot()),
@@ -74,7 +82,7 @@ async fn respond(
                 raft::block_in_place(|| write(&finished))
             })
         }
-    })
+    }
 }
 
 fn invoices(finished: &Finished) -> Result<&Invoices, RunError> {
@@ -90,6 +98,7 @@ fn invoices(finished: &Finished) -> Result<&Invoices, RunError> {
     })
 }
 
+/// Whether some epochs are unsealed, and no price is missing.
 fn awaits_seals(finished: &Finished) -> bool {
     let completeness = &finished.computed.completeness;
     !completeness.unsealed.is_empty() && completeness.prices.is_empty()
@@ -102,6 +111,7 @@ async fn new_query(request: &ApiRequest, viewer: &Viewer, month: Month) -> Query
     if let Some(head) = head {
         request.backend.certified(head).await;
     }
+
     Query {
         community: viewer.ids.community(),
         month,
@@ -147,22 +157,26 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let viewer = Viewer::of(&request)?;
     let month = request.params.required("month", month)?;
     let query = new_query(&request, &viewer, month).await;
+
     let reads_all = viewer.reads_all;
     if !reads_all {
         let ledger = request.ledger();
         let terms = Community::now(&ledger, &query.community).and_then(|community| community.newest_terms());
-        if !terms.is_ok_and(|terms| {
+        let reads_a_member = terms.is_ok_and(|terms| {
             terms
                 .members
                 .iter()
                 .any(|member| viewer.reads(&ledger, &member.id))
-        }) {
+        });
+        if !reads_a_member {
             viewer.require_all()?;
         }
     }
+
     let backend = Arc::clone(&request.backend);
     let write = move |finished: &Finished| {
         let mut completeness = finished.computed.completeness.clone();
+        // A member learns only about its own meters (docs/reference/api.md, "Communities").
         if !reads_all {
             let ledger = backend.query();
             for meters in [
@@ -178,38 +192,46 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         }
         Ok(done(Checked { completeness }))
     };
-    let response = respond(
-        &request,
-        (query, false),
-        (JSON, |count| count * INVOICE_BYTES),
-        write,
-    )
-    .await;
-    response.map_err(|error| for_member(error, reads_all))
+
+    let status = poll_unsigned(&request, query).await;
+    let status = status.map_err(|error| for_member(error, reads_all))?;
+    Ok(respond(status, JSON, |count| count * INVOICE_BYTES, write))
 }
 
 async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let viewer = Viewer::of(&request)?;
     let month = request.params.required("month", month)?;
-    let is_final = request.params.optional("final", parse::flag)?.unwrap_or(false);
+    let wants_final = request.params.optional("final", parse::flag)?.unwrap_or(false);
     let allow_missing = request
         .params
         .optional("allow_missing", parse::flag)?
         .unwrap_or(false);
     viewer.require_all()?;
+
     let (query, _) = month_query(&request, &viewer, month).await?;
     let recorded = query.recorded.is_some();
-    let is_final = is_final && !recorded;
+    // The voters have already signed a recorded run.
+    let is_final = wants_final && !recorded;
+
     let write = move |finished: &Finished| {
-        let computed = &finished.computed;
-        let (invoices, signed) = match invoices(finished) {
-            Ok(invoices) => (
-                Some(invoices),
-                is_final.then(|| signed(finished, invoices, allow_missing)),
-            ),
-            Err(error) if awaits_seals(finished) => (None, Some(Err(("unsealed", error.to_string())))),
+        let mut record = None;
+        let mut obstacle = None;
+        let invoices = match invoices(finished) {
+            Ok(invoices) => Some(invoices),
+            Err(error) if awaits_seals(finished) => {
+                obstacle = Some(new_obstacle("unsealed", error.to_string()));
+                None
+            }
             Err(error) => return Err(error.into()),
         };
+        if is_final && let Some(invoices) = invoices {
+            match signed_record(finished, invoices, allow_missing) {
+                Ok(signed) => record = Some(signed),
+                Err(found) => obstacle = Some(found),
+            }
+        }
+
+        let computed = &finished.computed;
         Ok(done(BillingRun {
             number: computed.number,
             recorded,
@@ -218,45 +240,42 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             completeness: computed.completeness.clone(),
             invoices: invoices.map_or_else(Vec::new, |invoices| invoices.result.invoices.clone()),
             account: invoices.map_or(Account::default(), |invoices| invoices.result.account),
-            record: signed.clone().and_then(Result::ok),
-            obstacle: signed.and_then(Result::err).map(|(code, message)| Obstacle {
-                code: code.to_owned(),
-                message,
-            }),
+            record,
+            obstacle,
         }))
     };
-    respond(
-        &request,
-        (query, is_final),
-        (JSON, |count| count * INVOICE_BYTES),
-        write,
-    )
-    .await
+
+    let status = request.backend.billing_run(query, is_final).await?;
+    Ok(respond(status, JSON, |count| count * INVOICE_BYTES, write))
 }
 
-/// A final run's record, or the code and message of its obstacle.
-fn signed(
-    finished: &Finished,
-    invoices: &Invoices,
-    allow_missing: bool,
-) -> Result<String, (&'static str, String)> {
+/// A final run's record in base64url, for `community.record` (docs/reference/rules.md, "Records").
+fn signed_record(finished: &Finished, invoices: &Invoices, allow_missing: bool) -> Result<String, Obstacle> {
+    if let Some((code, message)) = &finished.computed.obstacle {
+        return Err(new_obstacle(code, message.clone()));
+    }
+
+    // Voters sign a run with missing values, because its invoices disclose them. So the caller decides.
     let missing = finished.computed.completeness.missing.len();
-    match (&finished.computed.obstacle, finished.signatures.clone()) {
-        (Some(obstacle), _) => Err(obstacle.clone()),
-        _ if missing > 0 && !allow_missing => {
-            Err(("missing_values", format!("{missing} meter(s) lack values")))
-        }
-        (None, None) => Err((
-            "no_quorum",
-            "too few voters have confirmed the run; check `gridseal status`, and try again".to_owned(),
-        )),
-        (None, Some(signatures)) => Ok(base64url(
-            &Record::Run {
-                run: Arc::new(invoices.run.clone()),
-                signatures,
-            }
-            .to_bytes(),
-        )),
+    if missing > 0 && !allow_missing {
+        return Err(new_obstacle(
+            "missing_values",
+            format!("{missing} meter(s) lack values"),
+        ));
+    }
+
+    let Some(signatures) = finished.signatures.clone() else {
+        let message = "too few voters have confirmed the run; check `gridseal status`, and try again";
+        return Err(new_obstacle("no_quorum", message.to_owned()));
+    };
+    let run = Arc::new(invoices.run.clone());
+    Ok(base64url(&Record::Run { run, signatures }.to_bytes()))
+}
+
+fn new_obstacle(code: &str, message: String) -> Obstacle {
+    Obstacle {
+        code: code.to_owned(),
+        message,
     }
 }
 
@@ -267,15 +286,19 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .params
         .optional("format", parse::word(&["json", "proof", "html"], |word| word))?;
     let member = viewer.require_member(&request, &request.params.required("member", parse::asset)?)?;
+
     let (query, certificate) = month_query(&request, &viewer, month).await?;
     let recorded = query.recorded.is_some();
     let reads_all = viewer.reads_all;
     if recorded && !reads_all {
-        let terms = |entry| Community::as_of(&request.ledger(), &query.community, entry)?.terms(month);
-        if !still_has_its_meters(&terms(query.entry)?.0, &terms(u64::MAX)?.0, &member, month) {
+        let terms_as_of = |entry| Community::as_of(&request.ledger(), &query.community, entry)?.terms(month);
+        let (billed, _) = terms_as_of(query.entry)?;
+        let (current, _) = terms_as_of(u64::MAX)?;
+        if !still_has_its_meters(&billed, &current, &member, month) {
             viewer.require_all()?;
         }
     }
+
     let write = move |finished: &Finished| {
         let invoices = invoices(finished).map_err(|error| for_member(error.into(), reads_all))?;
         let proof = invoices
@@ -301,8 +324,10 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     } else {
         JSON
     };
-    let response = respond(&request, (query, false), (media, |_| PROOF_BYTES), write).await;
-    response.map_err(|error| for_member(error, reads_all))
+
+    let status = poll_unsigned(&request, query).await;
+    let status = status.map_err(|error| for_member(error, reads_all))?;
+    Ok(respond(status, media, |_| PROOF_BYTES, write))
 }
 
 async fn proofs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -310,6 +335,7 @@ async fn proofs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let month = request.params.required("month", month)?;
     let page = Page::within(&request.params, 100, 100)?;
     viewer.require_all()?;
+
     let (query, certificate) = month_query(&request, &viewer, month).await?;
     let write = move |finished: &Finished| {
         let Invoices { result, run } = invoices(finished)?;
@@ -323,11 +349,12 @@ async fn proofs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             proofs: proofs.collect(),
         }))
     };
-    respond(
-        &request,
-        (query, false),
-        (JSON, move |count| page.of(count).len() * PROOF_BYTES),
+
+    let status = poll_unsigned(&request, query).await?;
+    Ok(respond(
+        status,
+        JSON,
+        |count| page.of(count).len() * PROOF_BYTES,
         write,
-    )
-    .await
+    ))
 }

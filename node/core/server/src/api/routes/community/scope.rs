@@ -42,6 +42,7 @@ impl Viewer {
         Ok(Viewer::new(&request.ledger(), request.reader, ids))
     }
 
+    /// Whether the reader may read the member with this id within the community.
     pub(super) fn reads(&self, ledger: &Ledger, member: &str) -> bool {
         self.reads_all
             || self
@@ -51,11 +52,12 @@ impl Viewer {
     }
 
     pub(super) fn require_all(&self) -> Result<(), ApiError> {
+        if self.reads_all {
+            return Ok(());
+        }
         let role = Role::Reader;
         let scope = self.ids.scope();
-        self.reads_all
-            .then_some(())
-            .ok_or_else(|| Refusal::MissingRole { role, scope }.into())
+        Err(Refusal::MissingRole { role, scope }.into())
     }
 
     /// The id within the community of the member that a request names, if the reader may read it.
@@ -83,6 +85,7 @@ pub(super) fn still_has_its_meters(billed: &Terms, current: &Terms, member: &str
         });
         meters.collect()
     };
+
     let kept = meters(current);
     let period = billed.epochs(month);
     meters(billed).iter().all(|(meter, span)| {

@@ -25,17 +25,18 @@ pub(crate) const ROUTES: &[Route] = &[
         .refusals(&["unknown_market"]),
 ];
 
+/// The energy that was bid and offered at each price, best price first.
 fn curves(cleared: &Cleared) -> Curves {
     let levels = |side: Side| {
-        let mut levels = BTreeMap::<i64, i64>::new();
+        let mut energy_by_price = BTreeMap::<i64, i64>::new();
         let orders = cleared
             .positions
             .iter()
             .flat_map(|position| &position.placed.orders);
         for order in orders.filter(|order| order.side == side) {
-            *levels.entry(order.price).or_default() += order.energy;
+            *energy_by_price.entry(order.price).or_default() += order.energy;
         }
-        levels
+        energy_by_price
             .into_iter()
             .map(|(price, energy)| PriceLevel { price, energy })
     };
@@ -51,16 +52,13 @@ fn orders<'a>(
     page: Page,
 ) -> (Vec<FilledOrder>, Option<usize>) {
     let (rows, next) = page.take(positions.flat_map(|position| {
-        position
-            .placed
-            .orders
-            .iter()
-            .zip(&position.results)
-            .zip(std::iter::repeat(&position.placed.asset))
+        let with_results = position.placed.orders.iter().zip(&position.results);
+        with_results.map(|(order, result)| (&position.placed.asset, order, *result))
     }));
+
     let rows = rows
         .into_iter()
-        .map(|((order, &(filled, payment)), asset)| FilledOrder {
+        .map(|(asset, order, (filled, payment))| FilledOrder {
             asset: asset.to_string(),
             order: order.into(),
             filled,
@@ -74,6 +72,7 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let page = Page::within(&request.params, 1000, MAX_PAGE)?;
     let ledger = request.ledger_at(epoch).await?;
     require_market(&ledger, &market)?;
+
     let mut book = OrderBook {
         market: market.to_string(),
         epoch: epoch.get(),
@@ -95,6 +94,7 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let readable = request.reader.readable(&ledger, Part::Whole);
     drop(ledger);
 
+    // A reader of the market sees all orders. Others see only those of the members that they may read.
     let complete = readable.has(&market);
     let visible = cleared
         .positions
@@ -104,11 +104,15 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     book.price = cleared.clearing.price;
     book.volume = cleared.clearing.volume;
     book.complete = complete;
+
+    // The curves add up everybody's orders, so they come only with the first page of a complete book.
     let next = book.next;
-    let size = cleared.weight();
-    if !complete || page.offset_and_limit().0 > 0 {
+    let (offset, _) = page.offset_and_limit();
+    if !complete || offset > 0 {
         return Ok(ApiResponse::json(book).with_next(next));
     }
+
+    let size = cleared.weight();
     let with_curves = async move {
         Ok(raft::block_in_place_if(size > MAX_PAGE, || {
             book.curves = Some(curves(&cleared));

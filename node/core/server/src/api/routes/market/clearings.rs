@@ -32,7 +32,7 @@ pub(crate) const ROUTES: &[Route] = &[
 ];
 
 /// How long a request for fills may spend on dry runs.
-const CHECKING: Duration = Duration::from_secs(5);
+const MAX_DRY_RUN_TIME: Duration = Duration::from_secs(5);
 
 /// The clearings that a request asks for.
 struct Selection {
@@ -56,6 +56,7 @@ impl Selection {
                 .invalid("to", format_args!("an epoch that isn't before `from`, {from}"))
                 .into());
         }
+
         let limit = params.optional("limit", parse::page(1000))?.unwrap_or(100);
         Ok(Selection {
             epochs: from..=to,
@@ -116,6 +117,7 @@ fn not_cleared(ledger: &Ledger, market: &AssetId, epoch: Epoch) -> ApiError {
 async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (market, epoch) = market_and_epoch(&request, &request.params)?;
     let member = request.params.optional("assetId", parse::asset)?;
+
     let cleared = {
         let ledger = request.ledger();
         if let Some(member) = &member {
@@ -125,6 +127,8 @@ async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let cleared = require_market(&ledger, &market)?.clearings().get(&epoch).copied();
         cleared.ok_or_else(|| not_cleared(&ledger, &market, epoch))?
     };
+
+    // Right after a clearing, the nodes are still signing its block.
     request.backend.certified(cleared.block).await;
     let ledger = request.ledger_at(epoch).await?;
     let proof = ledger.clearing_proof(&market, epoch, member.as_ref());
@@ -159,10 +163,12 @@ async fn needs_no_seal(
         if ledger.unchecked_epochs(epoch.get()..epoch.get() + 1).is_empty() {
             return Ok(true);
         }
-        (Instant::now() < deadline)
-            .then(|| ledger.dry_run(epoch, None))
-            .flatten()
+        if Instant::now() >= deadline {
+            return Ok(false);
+        }
+        ledger.dry_run(epoch, None)
     };
+
     let outstanding = run.and_then(|run| raft::block_in_place(|| run.run()).ok());
     Ok(outstanding.is_some_and(|found| !found.due.contains(member) && !found.held.contains(member)))
 }
@@ -172,26 +178,38 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.required("assetId", parse::asset)?;
     let selection = Selection::of(&request)?;
     let selected = selection.newest_first(require_member(&request.ledger(), &market, &asset)?);
+
     let mut fills = Vec::with_capacity(selected.len());
-    let deadline = Instant::now() + CHECKING;
+    let deadline = Instant::now() + MAX_DRY_RUN_TIME;
     for (epoch, cleared) in selected {
-        let is_empty = needs_no_seal(&request, &asset, epoch, deadline).await?;
+        let has_nothing_to_seal = needs_no_seal(&request, &asset, epoch, deadline).await?;
         let ledger = request.ledger_at(epoch).await?;
         let position = ledger.position(&market, &asset, epoch);
         let terms = require_market(&ledger, &market)?.terms(epoch);
-        // If the member has no fill in this market, the seal's backed energy belongs to another market and counts as 0.
         let fill = position
             .map(|position| &position.fill)
             .filter(|fill| fill.bought + fill.sold > 0);
-        let sealed = ledger
-            .backed(&asset, epoch, None)
-            .or(is_empty.then_some(0))
-            .map(|backed| fill.map_or(0, |_| backed));
+
+        let sealed_wh = match (ledger.backed(&asset, epoch, None), fill) {
+            (Some(backed_wh), Some(_)) => Some(backed_wh),
+            // Without a fill in this market, the seal's backed energy belongs to another market.
+            (Some(_), None) => Some(0),
+            (None, _) if has_nothing_to_seal => Some(0),
+            (None, _) => None,
+        };
+
+        // What backs a fill reveals meter values, so a withheld epoch shows only the fill itself.
         let is_shown = !request.reader.is_withheld(&ledger, &asset, epoch);
-        let backed = sealed.filter(|_| is_shown);
+        let backed = if is_shown { sealed_wh } else { None };
         let missing = (is_shown && fill.is_some()).then(|| ledger.missing_meters(&asset, epoch));
-        let imbalance =
-            backed.and_then(|backed| fill.map_or(Some((0, 0)), |fill| terms?.imbalance(fill, backed)));
+
+        // The rest of the fill is imbalance (docs/reference/rules.md, "Backing and imbalance").
+        let (imbalance, imbalance_payment) = match (backed, fill) {
+            (Some(backed_wh), Some(fill)) => terms.and_then(|terms| terms.imbalance(fill, backed_wh)).unzip(),
+            (Some(_), None) => (Some(0), Some(0)),
+            (None, _) => (None, None),
+        };
+
         fills.push(MemberFill {
             epoch: epoch.get(),
             price: cleared.price,
@@ -200,10 +218,10 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             sold: fill.map_or(0, |fill| fill.sold),
             payment: fill.map_or(0, |fill| fill.payment),
             certified: ledger.certified() >= Some(cleared.block),
-            sealed: sealed.is_some(),
+            sealed: sealed_wh.is_some(),
             backed,
-            imbalance: imbalance.map(|(energy, _)| energy),
-            imbalance_payment: imbalance.map(|(_, payment)| payment),
+            imbalance,
+            imbalance_payment,
             missing_meters: missing.iter().flatten().map(ToString::to_string).collect(),
         });
     }

@@ -78,12 +78,19 @@ pub(crate) async fn response(
     else {
         return outcome::response(request, receipt).await;
     };
+
+    // Contracts are allocated before fills are backed (docs/reference/rules.md, "Backing and imbalance").
     let ledger = request.ledger();
     let note = members.iter().find_map(|(asset, epoch)| {
         let contract = quoted_id(ledger.contracts_by_need(asset, *epoch).first()?);
-        reader.reads(&ledger, Part::Whole, asset).then(|| {
-            format!("contract {contract} of {} is served before the market in epoch {epoch}; a fill beyond what it leaves is imbalance", quoted_id(asset))
-        })
+        if !reader.reads(&ledger, Part::Whole, asset) {
+            return None;
+        }
+        Some(format!(
+            "contract {contract} of {} is served before the market in epoch {epoch}; a fill beyond what it \
+             leaves is imbalance",
+            quoted_id(asset)
+        ))
     });
     Ok(ApiResponse::json(AcceptedOrders {
         index,
@@ -98,11 +105,14 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.required("assetId", parse::asset)?;
     let ledger = request.ledger_at(epoch).await?;
     require_member(&ledger, &market, &asset)?;
+
+    // Until the gate, only the member's operator may see its orders.
     let state = ledger.book_state(&market, epoch);
     let operates = |key: &PublicKey| ledger.access().holds(key, Role::Operator, &asset);
     if state == BookState::Open && !request.reader.passes(&ledger, operates) {
         return Err(Denial::OpenBook.into());
     }
+
     let placed = ledger.orders(&market, &asset, epoch);
     Ok(ApiResponse::json(MemberOrders {
         market: market.as_str().into(),

@@ -41,6 +41,7 @@ pub(crate) const ROUTES: &[Route] =
             .refusals(&["unknown_market"]),
     ];
 
+/// `None` if the market is closed in that epoch, or not open yet.
 fn terms_in(market: &Market, epoch: u64) -> Option<Terms> {
     let (valid_from, terms) = market
         .dated_terms()
@@ -62,23 +63,24 @@ fn terms_in(market: &Market, epoch: u64) -> Option<Terms> {
     })
 }
 
-/// Describes a market at the time `clock`, with at most `epochs` open epochs.
+/// Describes a market at the time `clock`, with at most `max_open` open epochs.
 fn describe(
     ledger: &Ledger,
     id: &AssetId,
     market: &Market,
     clock: Timestamp,
-    epochs: usize,
+    max_open: usize,
 ) -> MarketDescription {
     let clock = clock.max(ledger.now());
     let epoch_ms = ledger.epoch_ms().unwrap_or(1);
-    let open = ledger.open_epochs(id, clock).take(epochs);
+    let open = ledger.open_epochs(id, clock).take(max_open);
     let open: Vec<_> = open
         .map(|(epoch, gate)| OpenEpoch {
             epoch: epoch.get(),
             gate_at: gate.get(),
         })
         .collect();
+
     let epoch = clock.get() / epoch_ms;
     MarketDescription {
         id: id.as_str().into(),
@@ -87,6 +89,7 @@ fn describe(
         now: ledger.now().get(),
         clock: clock.get(),
         epoch,
+        // Show the terms under which the next order would be placed.
         terms: terms_in(market, open.first().map_or(epoch + 1, |first| first.epoch)),
         open,
     }
@@ -95,6 +98,7 @@ fn describe(
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id = request.params.required("marketId", parse::asset)?;
     let epoch = request.params.terms_of()?.map(Epoch::get);
+
     let clock = request.backend.clock();
     let ledger = request.ledger();
     let market = require_market(&ledger, &id)?;
@@ -120,11 +124,13 @@ async fn members(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id = request.params.required("marketId", parse::asset)?;
     let suspended = request.params.optional("suspended", parse::flag)?;
     let page = Page::from_params(&request.params)?;
+
     let ledger = request.ledger();
     let readable = request.reader.readable(&ledger, Part::Whole);
     let members = require_market(&ledger, &id)?.members().iter();
     let members =
         members.filter(|member| suspended.is_none_or(|wanted| ledger.is_suspended(&id, member) == wanted));
+    // A reader of the market sees all members. Others see only those that they may read.
     let (members, next) = page.take(members.filter(|member| readable.has(&id) || readable.has(member)));
     Ok(ApiResponse::json(members).with_next(next))
 }

@@ -19,6 +19,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::access::Limits>(|request| Box::pin(list(request))).scope(ReadScope::Filtered),
 ];
 
+/// The limits of a key, or the defaults for `None` (docs/reference/rules.md, "Limits").
 fn values(ledger: &Ledger, key: Option<&PublicKey>) -> Limits {
     Limit::ALL
         .iter()
@@ -26,39 +27,47 @@ fn values(ledger: &Ledger, key: Option<&PublicKey>) -> Limits {
         .collect()
 }
 
+fn describe(ledger: &Ledger, key: &PublicKey) -> ListedKey {
+    let usage = ledger.usage(key);
+    let oldest_share = if usage.unsealed > 0 {
+        ledger.unsealed_shares(key).next()
+    } else {
+        None
+    };
+
+    ListedKey {
+        key: key_x(key),
+        limits: values(ledger, Some(key)),
+        usage: Usage {
+            memory_bytes: usage.stored + usage.unsealed,
+            unsealed_bytes: usage.unsealed,
+            oldest_unsealed_epoch: oldest_share.map(|(epoch, _)| epoch.get()),
+            outcome_bytes: usage.outcomes,
+        },
+    }
+}
+
 async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let only = request.params.optional("key", public_key)?;
+    let wanted = request.params.optional("key", public_key)?;
     let page = Page::within(&request.params, 100, 1000)?;
+
     let ledger = request.ledger();
     let access = ledger.access();
     let reads_all = request.reader.reads_all(&ledger);
     let is_listed = |key: &&PublicKey| {
         let may_see = |own: &PublicKey| own == *key || access.admins().contains(own);
-        only.is_none_or(|only| only == **key)
+        wanted.is_none_or(|wanted| wanted == **key)
             && !access.is_unrestricted(key)
             && (reads_all || request.reader.passes(&ledger, may_see))
     };
     let holders = access.grants().iter().map(|grant| &grant.key);
     let keys: BTreeSet<&PublicKey> = holders.chain(ledger.budgeted_keys()).filter(is_listed).collect();
     let (keys, next) = page.take(keys.into_iter());
-    let describe = |key| {
-        let usage = ledger.usage(key);
-        let oldest = (usage.unsealed > 0).then(|| ledger.unsealed_shares(key).next());
-        ListedKey {
-            key: key_x(key),
-            limits: values(&ledger, Some(key)),
-            usage: Usage {
-                memory_bytes: usage.stored + usage.unsealed,
-                unsealed_bytes: usage.unsealed,
-                oldest_unsealed_epoch: oldest.flatten().map(|(epoch, _)| epoch.get()),
-                outcome_bytes: usage.outcomes,
-            },
-        }
-    };
+
     let limits = KeyLimits {
         in_force: ledger.has_limits(),
         defaults: values(&ledger, None),
-        keys: keys.into_iter().map(describe).collect(),
+        keys: keys.into_iter().map(|key| describe(&ledger, key)).collect(),
         next,
     };
     Ok(ApiResponse::json(limits).with_next(next))

@@ -6,12 +6,12 @@ use ledger::log::outcome::Missing;
 use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{Contract, Status};
 use ledger::state::access::Pending;
-use ledger::{Action, Ledger, PublicKey, Role};
+use ledger::{Action, Digest, Ledger, PublicKey, Role};
 use protocol::request;
 use protocol::response::Hex;
-use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
+use protocol::response::node::pending::{PendingValues, Waiting, WaitingAction, WaitingSeal};
 
-use super::pending_values;
+use super::pending_values::{self, Summary};
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::{Part, Reader};
@@ -22,7 +22,7 @@ use crate::base::id_text::quoted_id;
 use crate::keys::identity::key_x;
 
 /// The maximum size in bytes of an action whose encoding is included in a list.
-const LISTED_BYTES: usize = 4096;
+const MAX_LISTED_BYTES: usize = 4096;
 
 const LEFTOVER: &str = "This is already in force. Its signers should withdraw the request, because it could undo a later change with \
                         fewer new signatures than a majority; `gridseal pending --signed` shows them how.";
@@ -33,7 +33,8 @@ pub(crate) const ROUTES: &[Route] =
             .scope(ReadScope::Filtered),
     ];
 
-/// Whether the action still needs a signature that this key can give.
+/// Whether the action still needs a signature that this key can give (docs/reference/rules.md, "Pending
+/// actions").
 fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     if pending.signers().any(|signer| signer == key) {
@@ -42,12 +43,11 @@ fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing
             && (!access.is_joint()
                 || pending_values::withheld(ledger, Reader::Key(*key), pending.action()).is_none());
     }
+
+    let operates = |party| access.holds(key, Role::Operator, party);
     (missing.admins > 0 && access.admins().contains(key))
         || (missing.admins == 0 && ledger.can_attest_move(key, pending.action()))
-        || missing
-            .parties
-            .iter()
-            .any(|party| access.holds(key, Role::Operator, party))
+        || missing.parties.iter().any(operates)
 }
 
 /// Whether the reader may see a pending action, which may hold values or terms: its signers may, and those who must decide on it.
@@ -60,7 +60,8 @@ pub(crate) fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missin
     })
 }
 
-fn about(ledger: &Ledger, action: &Action) -> Option<String> {
+/// What a third party needs to know of the contract that an action changes. That excludes its price.
+fn about_contract(ledger: &Ledger, action: &Action) -> Option<String> {
     let (Action::ConfirmContract { contract, .. }
     | Action::ChangeContract { contract, .. }
     | Action::ChangeContractFrom { contract, .. }
@@ -70,7 +71,11 @@ fn about(ledger: &Ledger, action: &Action) -> Option<String> {
     else {
         return None;
     };
-    let ppa = ledger.ppa(contract).filter(|_| ledger.has_safeguards())?;
+    if !ledger.has_safeguards() {
+        return None;
+    }
+
+    let ppa = ledger.ppa(contract)?;
     let terms = ppa.newest();
     let priority = ledger.contract(&ppa.terms().id)?.priority;
     Some(format!(
@@ -83,10 +88,31 @@ fn about(ledger: &Ledger, action: &Action) -> Option<String> {
     ))
 }
 
+/// The parameters that select what is listed.
+struct Selection {
+    /// List only what waits for this key.
+    key: Option<PublicKey>,
+    /// List what the key has signed instead.
+    signed: bool,
+    /// List only the action with this digest.
+    digest: Option<Digest>,
+}
+
+impl Selection {
+    fn includes(&self, ledger: &Ledger, digest: &Digest, pending: &Pending, missing: &Missing) -> bool {
+        match (self.digest, self.key) {
+            (Some(wanted), _) => *digest == wanted,
+            (None, Some(key)) if self.signed => pending.signers().any(|signer| *signer == key),
+            (None, Some(key)) => awaits(ledger, &key, pending, missing),
+            (None, None) => true,
+        }
+    }
+}
+
 /// The open proposals that were offered to the key, or that it has `signed`.
 fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iterator<Item = &Contract> {
     let access = ledger.access();
-    let meant = access.agreements().filter(move |(_, agreement)| {
+    let selected = access.agreements().filter(move |(_, agreement)| {
         key.is_none_or(|key| {
             if signed {
                 agreement.proposal.signer == key
@@ -95,80 +121,113 @@ fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iter
             }
         })
     });
-    let contracts = meant.filter_map(|(id, _)| ledger.contract(id));
+    let contracts = selected.filter_map(|(id, _)| ledger.contract(id));
     contracts.filter(move |contract| {
         contract.status == Status::Proposed && (signed || !ledger.has_lapsed(&contract.terms.id))
     })
 }
 
-async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let params = &request.params;
-    let reader = request.reader;
-    let key = params.optional("key", parse::public_key)?.or(reader.key());
-    let signed = params.optional("signed", parse::flag)?.unwrap_or(false);
-    let wanted = params.optional("digest", parse::digest)?;
-    let page = Page::within(params, 100, 1000)?;
-    let with_values = wanted.and_then(|digest| {
+/// The old and new sums of the selected action's meter values, if it has any.
+async fn selected_values(
+    request: &ApiRequest,
+    selection: &Selection,
+) -> Result<Option<Vec<PendingValues>>, ApiError> {
+    let action = selection.digest.and_then(|digest| {
         let ledger = request.ledger();
         let action = ledger.access().pending(&digest, ledger.now())?.action();
         action.has_values().then(|| action.clone())
     });
-    let values = match with_values {
-        Some(action) => Some(pending_values::sums(&request, &action).await?),
-        None => None,
-    };
-    let ledger = request.ledger();
-    let actions = ledger
-        .pending_actions()
-        .filter(|(_, pending, missing)| may_see(&ledger, reader, pending, missing))
-        .filter(|(digest, pending, missing)| match (wanted, key) {
-            (Some(wanted), _) => *digest == wanted,
-            (None, Some(key)) if signed => pending.signers().any(|signer| *signer == key),
-            (None, Some(key)) => awaits(&ledger, &key, pending, missing),
-            (None, None) => true,
-        });
-    let (actions, more_actions) = page.take(actions);
-    let proposals =
-        proposals(&ledger, key, signed).filter(|contract| reader.reads_contract(&ledger, &contract.terms));
-    let (proposals, more_proposals) = page.take(proposals.take_while(|_| wanted.is_none()));
-    let approvals = ledger
-        .awaiting_approval(key)
-        .filter(|(asset, _)| reader.reads(&ledger, Part::Whole, asset));
-    let (approvals, more_approvals) = page.take(approvals.take_while(|_| wanted.is_none() && !signed));
-    let actions = actions.iter().map(|(digest, pending, missing)| {
-        let bytes = pending.action().to_bytes();
-        let withheld = pending_values::withheld(&ledger, reader, pending.action());
-        let is_withheld = withheld.is_some();
-        let is_sent = !is_withheld && (wanted.is_some() || bytes.len() <= LISTED_BYTES);
-        let (sentence, epochs) =
-            withheld.unwrap_or_else(|| (summary(pending.action()), summary_epochs(pending.action())));
-        WaitingAction {
-            digest: Hex(*digest),
-            action: is_sent.then(|| base64url(&bytes)),
-            withheld: is_withheld,
-            summary: sentence,
-            epochs: if is_sent { Vec::new() } else { epochs },
-            values: values.clone(),
-            deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
-            about: about(&ledger, pending.action())
-                .filter(|_| reader.passes(&ledger, |key| awaits(&ledger, key, pending, missing)))
-                .or_else(|| is_leftover(&ledger, pending.action()).then(|| LEFTOVER.to_owned())),
-            signers: pending.signers().map(key_x).collect(),
-            missing: missing.into(),
-            expires: pending.expires().get(),
-        }
+    match action {
+        Some(action) => Ok(Some(pending_values::sums(request, &action).await?)),
+        None => Ok(None),
+    }
+}
+
+/// A pending action as this reader may see it, without the sums of its values.
+fn describe(
+    ledger: &Ledger,
+    reader: Reader,
+    selection: &Selection,
+    digest: &Digest,
+    pending: &Pending,
+    missing: &Missing,
+) -> WaitingAction {
+    let action = pending.action();
+    let bytes = action.to_bytes();
+    let withheld = pending_values::withheld(ledger, reader, action);
+    let is_withheld = withheld.is_some();
+    let is_sent = !is_withheld && (selection.digest.is_some() || bytes.len() <= MAX_LISTED_BYTES);
+    let Summary { sentence, epochs } = withheld.unwrap_or_else(|| Summary {
+        sentence: summary(action),
+        epochs: summary_epochs(action),
     });
+
+    // Only those who must decide on a change learn about its contract.
+    let about = match about_contract(ledger, action) {
+        Some(about) if reader.passes(ledger, |key| awaits(ledger, key, pending, missing)) => Some(about),
+        _ if is_leftover(ledger, action) => Some(LEFTOVER.to_owned()),
+        _ => None,
+    };
+
+    WaitingAction {
+        digest: Hex(*digest),
+        action: is_sent.then(|| base64url(&bytes)),
+        withheld: is_withheld,
+        summary: sentence,
+        epochs: if is_sent { Vec::new() } else { epochs },
+        values: None,
+        deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
+        about,
+        signers: pending.signers().map(key_x).collect(),
+        missing: missing.into(),
+        expires: pending.expires().get(),
+    }
+}
+
+async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
+    let reader = request.reader;
+    let selection = Selection {
+        key: params.optional("key", parse::public_key)?.or(reader.key()),
+        signed: params.optional("signed", parse::flag)?.unwrap_or(false),
+        digest: params.optional("digest", parse::digest)?,
+    };
+    let page = Page::within(params, 100, 1000)?;
+    let values = selected_values(&request, &selection).await?;
+
+    let ledger = request.ledger();
+    let (actions, more_actions) = page.take(ledger.pending_actions().filter(|(digest, pending, missing)| {
+        may_see(&ledger, reader, pending, missing) && selection.includes(&ledger, digest, pending, missing)
+    }));
+    let (proposals, more_proposals) = if selection.digest.is_none() {
+        let all = proposals(&ledger, selection.key, selection.signed);
+        page.take(all.filter(|contract| reader.reads_contract(&ledger, &contract.terms)))
+    } else {
+        (Vec::new(), None)
+    };
+    let (approvals, more_approvals) = if selection.digest.is_none() && !selection.signed {
+        let all = ledger.awaiting_approval(selection.key);
+        page.take(all.filter(|(asset, _)| reader.reads(&ledger, Part::Whole, asset)))
+    } else {
+        (Vec::new(), None)
+    };
+    // The three lists are paged side by side, so there is a next page if any of them has one.
+    let next = more_actions.or(more_proposals).or(more_approvals);
+
+    let actions = actions.iter().map(|(digest, pending, missing)| WaitingAction {
+        values: values.clone(),
+        ..describe(&ledger, reader, &selection, digest, pending, missing)
+    });
+    let proposals = proposals
+        .into_iter()
+        .map(|contract| wire::disclosed(&ledger, contract));
     let approvals = approvals.into_iter().map(|(asset, epoch)| WaitingSeal {
         asset_id: asset.to_string(),
         epoch: epoch.get(),
     });
-    let next = more_actions.or(more_proposals).or(more_approvals);
     let response = ApiResponse::json(Waiting {
         actions: actions.collect(),
-        proposals: proposals
-            .into_iter()
-            .map(|contract| wire::disclosed(&ledger, contract))
-            .collect(),
+        proposals: proposals.collect(),
         approvals: approvals.collect(),
         next,
     });

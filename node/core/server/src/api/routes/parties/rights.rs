@@ -71,7 +71,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let page = Page::within(&request.params, 1000, 10_000)?;
     let ledger = request.ledger();
     let access = ledger.access();
-    let texts = |keys: &BTreeSet<PublicKey>| keys.iter().map(key_x).collect();
+
     // Grants reveal asset ids and business relations, so they are filtered by the reader.
     let reads_all = request.reader.reads_all(&ledger);
     let may_see = |grant: &&Grant| {
@@ -82,16 +82,18 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                     || access.holds_on(own, Role::Operator, &grant.scope)
             })
     };
-    let meant = access
+    let selected = access
         .grants()
         .iter()
         .filter(|grant| key.is_none_or(|key| grant.key == key));
-    let (grants, next) = page.take(meant.filter(may_see));
+    let (grants, next) = page.take(selected.filter(may_see));
     let grants = grants.into_iter().map(|grant| ListedGrant {
         key: key_x(&grant.key),
         role: grant.role.as_str().to_owned(),
         scope: grant.scope.to_string(),
     });
+
+    let texts = |keys: &BTreeSet<PublicKey>| keys.iter().map(key_x).collect();
     Ok(ApiResponse::json(Rights {
         joint: access.is_joint(),
         admins: texts(access.admins()),
