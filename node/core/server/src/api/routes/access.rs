@@ -9,6 +9,12 @@ use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::keys::jwt;
 
+/// The DER encoding of an Ed25519 public key, up to the key's 32 bytes (RFC 8410):
+/// `SEQUENCE { SEQUENCE { OID 1.3.101.112 }, BIT STRING }`.
+const DER_PREFIX: [u8; 12] = [
+    0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00,
+];
+
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::access::Settings>(|request| Box::pin(settings(request))).scope(ReadScope::Public),
     Route::new::<request::access::PublicKey>(|request| Box::pin(public_key(request)))
@@ -29,12 +35,9 @@ async fn settings(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let key = request.backend.node_key();
-    // RFC 8410: SEQUENCE { SEQUENCE { OID 1.3.101.112 }, BIT STRING of the 32 bytes }.
-    let mut der = vec![
-        0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00,
-    ];
-    der.extend(key.0);
+    let der = [&DER_PREFIX[..], &key.0].concat();
     let pem = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, der);
+
     Ok(ApiResponse::json(NodeKey {
         public_key: format!("-----BEGIN PUBLIC KEY-----\n{pem}\n-----END PUBLIC KEY-----\n"),
         jwk: (&key).into(),

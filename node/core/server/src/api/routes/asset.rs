@@ -20,9 +20,9 @@ use crate::api::routes::asset_filter::pattern;
 use crate::api::wire::{self, outcome};
 
 /// The maximum number of assets per response.
-const LIMIT: usize = 10_000;
+const MAX_PAGE: usize = 10_000;
 /// The number of assets above which a scan would block other requests for too long.
-const MANY: usize = 1_000;
+const MAX_INLINE_SCAN: usize = 1_000;
 
 const UPSERT_REFUSALS: &[&str] = &[
     "rule_cycle",
@@ -48,6 +48,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id: AssetId = request.params.required("assetId", parse::asset)?;
     let kind = request.params.optional("type", parse::text)?;
     let epoch = request.params.terms_of()?;
+
     let ledger = request.ledger();
     require_asset(&ledger, &id)?;
     let rule = ledger.rule_in(&id, epoch.unwrap_or_else(|| ledger.epoch_now()));
@@ -64,14 +65,13 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
-    let search_pattern = search_pattern(params)?;
+    let search = Search::of(params)?;
     let kind = params.optional("type", parse::text)?;
-    let page = Page::within(params, 1000, LIMIT)?;
+    let page = Page::within(params, 1000, MAX_PAGE)?;
     let is_of_kind = move |asset: &Asset| kind.is_none() || asset.kind == kind;
+
     // If `q` is an exact id, return only that asset, without a scan.
-    if let Some((q, _)) = &search_pattern
-        && let Ok(id) = AssetId::try_from(q.as_str())
-    {
+    if let Some(id) = search.as_ref().and_then(Search::exact_id) {
         let ledger = request.ledger();
         if request.reader.reads(&ledger, Part::Values, &id)
             && let Some(asset) = ledger.asset(&id)
@@ -81,11 +81,9 @@ async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             return Ok(Value::from_iter(found).into());
         }
     }
+
     Ok(list(request, page, move |asset, _| {
-        is_of_kind(asset)
-            && search_pattern
-                .as_ref()
-                .is_none_or(|(_, pattern)| pattern.is_match(asset.id.as_str()))
+        is_of_kind(asset) && search.as_ref().is_none_or(|search| search.matches(&asset.id))
     }))
 }
 
@@ -95,18 +93,20 @@ fn list(
     page: Page,
     is_match: impl Fn(&Asset, &Rule) -> bool + Send + 'static,
 ) -> ApiResponse {
-    ApiResponse::streamed(LIMIT, move |out| {
+    ApiResponse::streamed(MAX_PAGE, move |out| {
         let (assets, rules, readable) = {
             let ledger = request.ledger();
             let readable = request.reader.readable(&ledger, Part::Values);
             (ledger.list_assets(), PresentRules::of(&ledger), readable)
         };
-        let found = raft::block_in_place_if(assets.len() > MANY, || {
+
+        let found = raft::block_in_place_if(assets.len() > MAX_INLINE_SCAN, || {
             assets.only(|record| {
                 let asset: &Asset = record.as_ref();
                 readable.has(&asset.id) && is_match(asset, rules.rule(asset))
             })
         });
+
         out.list(page, found.len(), move |out, place| {
             let asset = found.at(place).as_ref();
             out.item(&wire::asset(asset, rules.rule(asset)));
@@ -114,7 +114,8 @@ fn list(
     })
 }
 
-/// The assets' current rules.
+/// The assets' rules in the current epoch. It holds only those that differ from the rule in the asset's
+/// record.
 pub(crate) struct PresentRules(BTreeMap<AssetId, Rule>);
 
 impl PresentRules {
@@ -127,18 +128,38 @@ impl PresentRules {
     }
 }
 
-/// The parameter `q`, as an exact id and as a regular expression.
-pub(crate) fn search_pattern(params: &Params) -> Result<Option<(String, Regex)>, ApiError> {
-    let q = params.optional("q", parse::string)?.filter(|q| !q.is_empty());
-    q.map(|q| match pattern(&q) {
-        Ok(pattern) => Ok((q, pattern)),
-        Err(what) => Err(params.invalid("q", what).into()),
-    })
-    .transpose()
+/// The parameter `q`, which is an exact id or a regular expression.
+pub(crate) struct Search {
+    pub(crate) text: String,
+    regex: Regex,
+}
+
+impl Search {
+    /// `None` if `q` is absent or empty.
+    pub(crate) fn of(params: &Params) -> Result<Option<Search>, ApiError> {
+        let Some(text) = params
+            .optional("q", parse::string)?
+            .filter(|text| !text.is_empty())
+        else {
+            return Ok(None);
+        };
+        let regex = pattern(&text).map_err(|expected| params.invalid("q", expected))?;
+        Ok(Some(Search { text, regex }))
+    }
+
+    /// The text as an id, if it is a valid one.
+    pub(crate) fn exact_id(&self) -> Option<AssetId> {
+        AssetId::try_from(self.text.as_str()).ok()
+    }
+
+    /// Whether the regular expression matches some part of the id.
+    pub(crate) fn matches(&self, id: &AssetId) -> bool {
+        self.regex.is_match(id.as_str())
+    }
 }
 
 async fn query(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let page = Page::within(&request.params, 1000, LIMIT)?;
+    let page = Page::within(&request.params, 1000, MAX_PAGE)?;
     let filter = request.params.required("q", |json: &Json| {
         Filter::parse(json).map_err(parse::ParseError::Expected)
     })?;

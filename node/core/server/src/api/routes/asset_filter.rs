@@ -17,29 +17,32 @@ use serde_json::Value;
 use crate::api::http::{Json, parse};
 
 /// The maximum number of comparison values in one query.
-const VALUES: usize = 1_000;
+const MAX_VALUES: usize = 1_000;
 /// The maximum number of regular expressions in one query. Each may use 1 MiB.
-const PATTERNS: usize = 16;
+const MAX_PATTERNS: usize = 16;
 
 /// Conditions that must all hold.
 #[derive(Debug)]
 pub(crate) struct Filter(Vec<Term>);
 
+/// What the rest of a query may still contain.
 struct Budget {
     values: usize,
     patterns: usize,
 }
 
 impl Budget {
-    fn values(&mut self, n: usize) -> Result<(), String> {
-        let left = self.values.checked_sub(n);
-        self.values = left.ok_or_else(|| format!("a query of at most {VALUES} conditions and values"))?;
+    fn spend_values(&mut self, count: usize) -> Result<(), String> {
+        let remaining = self.values.checked_sub(count);
+        self.values =
+            remaining.ok_or_else(|| format!("a query of at most {MAX_VALUES} conditions and values"))?;
         Ok(())
     }
 
-    fn pattern(&mut self) -> Result<(), String> {
-        let left = self.patterns.checked_sub(1);
-        self.patterns = left.ok_or_else(|| format!("a query of at most {PATTERNS} regular expressions"))?;
+    fn spend_pattern(&mut self) -> Result<(), String> {
+        let remaining = self.patterns.checked_sub(1);
+        self.patterns =
+            remaining.ok_or_else(|| format!("a query of at most {MAX_PATTERNS} regular expressions"))?;
         Ok(())
     }
 }
@@ -48,6 +51,7 @@ impl Budget {
 enum Term {
     Or(Vec<Filter>),
     And(Vec<Filter>),
+    /// A condition on the value at a path of field names.
     At(Vec<String>, Condition),
 }
 
@@ -63,27 +67,28 @@ enum Condition {
 impl Filter {
     /// Parses a query. The error describes the expected input.
     pub(crate) fn parse(json: &Json) -> Result<Filter, String> {
-        let allowed = &mut Budget {
-            values: VALUES,
-            patterns: PATTERNS,
+        let budget = &mut Budget {
+            values: MAX_VALUES,
+            patterns: MAX_PATTERNS,
         };
-        Filter::read(json, allowed)
+        Filter::read(json, budget)
     }
 
-    fn read(json: &Json, allowed: &mut Budget) -> Result<Filter, String> {
+    fn read(json: &Json, budget: &mut Budget) -> Result<Filter, String> {
         let Json::Object(fields) = json else {
             return Err("a query object, as {\"balancerule.to\": \"g\"}".to_owned());
         };
+
         let mut terms = Vec::new();
         for (name, value) in fields {
-            allowed.values(1)?;
+            budget.spend_values(1)?;
             match name.as_str() {
-                "$or" => terms.push(Term::Or(branches(name, value, allowed)?)),
-                "$and" => terms.push(Term::And(branches(name, value, allowed)?)),
+                "$or" => terms.push(Term::Or(branches(name, value, budget)?)),
+                "$and" => terms.push(Term::And(branches(name, value, budget)?)),
                 _ if name.starts_with('$') => return Err(format!("one of $or, $and or a path, not {name}")),
                 _ => {
                     let path: Vec<String> = name.split('.').map(str::to_owned).collect();
-                    for condition in conditions(value, allowed)? {
+                    for condition in conditions(value, budget)? {
                         terms.push(Term::At(path.clone(), condition));
                     }
                 }
@@ -97,55 +102,62 @@ impl Filter {
             Term::Or(branches) => branches.iter().any(|branch| branch.matches(object)),
             Term::And(branches) => branches.iter().all(|branch| branch.matches(object)),
             Term::At(path, condition) => {
-                let value = path
-                    .iter()
-                    .try_fold(object, |value, name| value.get(name))
-                    .filter(|value| !value.is_null());
-                // A null value counts as an absent field.
-                let is = |json: &Json| match json {
-                    Json::Null => value.is_none(),
-                    json => value.is_some_and(|value| equal(json, value)),
-                };
-                match condition {
-                    Condition::Equals(json) => is(json),
-                    Condition::Differs(json) => !is(json),
-                    Condition::In(all) => all.iter().any(is),
-                    Condition::Exists(wanted) => value.is_some() == *wanted,
-                    Condition::Matches(regex) => value
-                        .and_then(Value::as_str)
-                        .is_some_and(|text| regex.is_match(text)),
-                }
+                condition.holds_for(path.iter().try_fold(object, |value, name| value.get(name)))
             }
         })
     }
 }
 
+impl Condition {
+    /// Tests a field's value, which is `None` if the field is absent.
+    fn holds_for(&self, value: Option<&Value>) -> bool {
+        // A null value counts as an absent field.
+        let value = value.filter(|value| !value.is_null());
+        let equals = |wanted: &Json| match wanted {
+            Json::Null => value.is_none(),
+            wanted => value.is_some_and(|value| equal(wanted, value)),
+        };
+
+        match self {
+            Condition::Equals(wanted) => equals(wanted),
+            Condition::Differs(unwanted) => !equals(unwanted),
+            Condition::In(choices) => choices.iter().any(equals),
+            Condition::Exists(wanted) => value.is_some() == *wanted,
+            Condition::Matches(regex) => value
+                .and_then(Value::as_str)
+                .is_some_and(|text| regex.is_match(text)),
+        }
+    }
+}
+
 /// Compiles a regular expression with size limits, so that matching takes time linear in the length of the text.
 pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
-    const WHAT: &str = "an exact id, or a regular expression of at most 256 characters";
+    const EXPECTED: &str = "an exact id, or a regular expression of at most 256 characters";
     if text.chars().count() > 256 {
-        return Err(WHAT.to_owned());
+        return Err(EXPECTED.to_owned());
     }
+
     RegexBuilder::new(text)
         .size_limit(1 << 20)
         .build()
         .map_err(|error| {
             // The last line of the error has the reason; the earlier ones only mark its position in the pattern.
             let error = error.to_string();
-            format!("{WHAT}: {}", error.lines().last().unwrap_or_default())
+            format!("{EXPECTED}: {}", error.lines().last().unwrap_or_default())
         })
 }
 
-fn branches(name: &str, json: &Json, allowed: &mut Budget) -> Result<Vec<Filter>, String> {
+fn branches(name: &str, json: &Json, budget: &mut Budget) -> Result<Vec<Filter>, String> {
     let branches = json.items().filter(|branches| !branches.is_empty());
     branches
         .ok_or_else(|| format!("a list of queries in {name}"))?
         .into_iter()
-        .map(|branch| Filter::read(branch, allowed))
+        .map(|branch| Filter::read(branch, budget))
         .collect()
 }
 
-fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, String> {
+/// Reads what a query demands of one path. Anything but an object with operators demands equality.
+fn conditions(json: &Json, budget: &mut Budget) -> Result<Vec<Condition>, String> {
     let fields = match json {
         Json::Object(fields) if fields.keys().any(|name| name.starts_with('$')) => fields,
         _ => return Ok(vec![Condition::Equals(json.clone())]),
@@ -157,7 +169,7 @@ fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, Strin
             ("$ne", value) => Ok(Condition::Differs(value.clone())),
             ("$in", value) => {
                 let all = value.items().ok_or("a list of values in $in")?;
-                allowed.values(all.len())?;
+                budget.spend_values(all.len())?;
                 Ok(Condition::In(all.into_iter().cloned().collect()))
             }
             ("$exists", value) => match parse::flag(value) {
@@ -165,7 +177,7 @@ fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, Strin
                 Err(_) => Err("true or false in $exists".to_owned()),
             },
             ("$regex", Json::Text(text)) => {
-                allowed.pattern()?;
+                budget.spend_pattern()?;
                 Ok(Condition::Matches(pattern(text)?))
             }
             ("$regex", _) => Err("a regular expression in $regex".to_owned()),
@@ -174,6 +186,7 @@ fn conditions(json: &Json, allowed: &mut Budget) -> Result<Vec<Condition>, Strin
         .collect()
 }
 
+/// Whether a value of the query (`a`) equals a value of the asset (`b`).
 fn equal(json: &Json, value: &Value) -> bool {
     match (json, value) {
         (Json::Null, Value::Null) => true,
@@ -255,17 +268,17 @@ mod tests {
         let asset = json!({"a": "x"});
         for (filter, permit) in [
             // The `$or` is a condition too.
-            (many(r#"{"a":"y"}"#, VALUES - 1), true),
-            (many(r#"{"a":"y"}"#, VALUES), false),
-            (values(VALUES - 1), true),
-            (values(VALUES), false),
-            (many(r#"{"a":{"$regex":"y"}}"#, PATTERNS), true),
-            (many(r#"{"a":{"$regex":"y"}}"#, PATTERNS + 1), false),
+            (many(r#"{"a":"y"}"#, MAX_VALUES - 1), true),
+            (many(r#"{"a":"y"}"#, MAX_VALUES), false),
+            (values(MAX_VALUES - 1), true),
+            (values(MAX_VALUES), false),
+            (many(r#"{"a":{"$regex":"y"}}"#, MAX_PATTERNS), true),
+            (many(r#"{"a":{"$regex":"y"}}"#, MAX_PATTERNS + 1), false),
         ] {
             let found = matches(&filter, &asset);
             assert_eq!(found.is_ok(), permit, "{:.80}: {found:?}", filter);
         }
-        let refused = matches(&many(r#"{"a":"y"}"#, VALUES), &asset).expect_err("too many");
+        let refused = matches(&many(r#"{"a":"y"}"#, MAX_VALUES), &asset).expect_err("too many");
         assert_eq!(refused, "a query of at most 1000 conditions and values");
     }
 }

@@ -4,7 +4,7 @@
 //! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
 use bytes::Bytes;
-use ledger::{PublicKey, Role};
+use ledger::{Ledger, PublicKey, Role};
 use protocol::actions::audit::{AUDITORS, approve, rule};
 use protocol::request;
 use protocol::response::books::audit::{Approval, ApprovalPayload, LogChunk};
@@ -18,6 +18,8 @@ use crate::api::wire::sealed::audit_id;
 use crate::audit::kept_log::Part;
 use crate::audit::record;
 use crate::backend::RequestError;
+
+const BOTH_OR_NEITHER: &str = "both assetId and epoch, or neither";
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::audit::Log>(|request| Box::pin(log_chunk(request)))
@@ -35,61 +37,82 @@ pub(crate) const ROUTES: &[Route] = &[
 fn truncate(part: &mut Part, end: u64) -> std::io::Result<bool> {
     let records = record::unpack(&part.content)?;
     let kept = records.partition_point(|(index, _)| *index < end);
-    if kept < records.len() {
-        let encoded: Vec<Bytes> = records[..kept]
-            .iter()
-            .map(|(index, record)| record.encode(*index).into())
-            .collect();
-        part.content = record::pack(&encoded)?;
-        part.last = true;
+    if kept == records.len() {
+        return Ok(false);
     }
-    Ok(kept < records.len())
+
+    let encoded: Vec<Bytes> = records[..kept]
+        .iter()
+        .map(|(index, record)| record.encode(*index).into())
+        .collect();
+    part.content = record::pack(&encoded)?;
+    part.last = true;
+    Ok(true)
+}
+
+/// What the ledger says about its log at one moment.
+struct LogState {
+    is_kept: bool,
+    /// The index and digest of the newest certified block.
+    certified: Option<(u64, String)>,
+    /// The index of the first entry with orders for a book that has not cleared.
+    first_open_order: Option<u64>,
+    applied: u64,
+}
+
+impl LogState {
+    fn of(ledger: &Ledger) -> LogState {
+        let certified = ledger.certified().and_then(|index| ledger.block(index));
+        LogState {
+            is_kept: ledger.genesis().is_some_and(|genesis| genesis.keeps_log()),
+            certified: certified.map(|block| (block.header.index, block.digest.to_string())),
+            first_open_order: ledger.first_open_order(),
+            applied: ledger.applied().unwrap_or(0),
+        }
+    }
 }
 
 async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let number = request.params.required("chunk", whole(0, u32::MAX.into()))?;
-    let (kept, certified, first_open_order, applied) = {
-        let ledger = request.ledger();
-        let certified = ledger.certified().and_then(|index| ledger.block(index));
-        let certified = certified.map(|block| (block.header.index, block.digest.to_string()));
-        (
-            ledger.genesis().is_some_and(|genesis| genesis.keeps_log()),
-            certified,
-            ledger.first_open_order(),
-            ledger.applied().unwrap_or(0),
-        )
+    let log = LogState::of(&request.ledger());
+
+    let place = usize::try_from(number).unwrap_or(usize::MAX);
+    let Some(mut part) = request.backend.kept_log(place).await? else {
+        let (code, message) = if log.is_kept {
+            ("unknown_chunk", format!("the log has no chunk {number} yet"))
+        } else {
+            ("log_not_kept", crate::audit::NOT_KEPT.to_owned())
+        };
+        return Err(ApiError::NotFound {
+            code,
+            message,
+            field: "chunk",
+        });
     };
-    let part = request
-        .backend
-        .kept_log(usize::try_from(number).unwrap_or(usize::MAX))
-        .await?;
-    let (code, message) = match (part, kept) {
-        (Some(mut part), _) => {
-            let mut withheld_from = None;
-            if request.backend.is_private() && request.ledger().markets().next().is_some() {
-                // Entries that were applied meanwhile may have orders, too.
-                let end = first_open_order.unwrap_or(applied + 1);
-                let is_cut = raft::block_in_place(|| truncate(&mut part, end))
-                    .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
-                withheld_from = first_open_order.filter(|_| is_cut);
-            }
-            let content = ledger::crypto::jws::base64url(&part.content);
-            let last = part.last;
-            return Ok(ApiResponse::json(LogChunk {
-                content,
-                last,
-                certified: certified.filter(|_| withheld_from.is_none()),
-                withheld_from,
-            }));
+
+    // Where reads are private, not even an auditor may see the orders of a book that is still open.
+    let mut withheld_from = None;
+    if request.backend.is_private() && request.ledger().markets().next().is_some() {
+        // Entries that were applied meanwhile may have orders, too.
+        let end = log.first_open_order.unwrap_or(log.applied + 1);
+        let is_cut = raft::block_in_place(|| truncate(&mut part, end))
+            .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
+        if is_cut {
+            withheld_from = log.first_open_order;
         }
-        (None, true) => ("unknown_chunk", format!("the log has no chunk {number} yet")),
-        (None, false) => ("log_not_kept", crate::audit::NOT_KEPT.to_owned()),
-    };
-    Err(ApiError::NotFound {
-        code,
-        message,
-        field: "chunk",
-    })
+    }
+
+    Ok(ApiResponse::json(LogChunk {
+        content: ledger::crypto::jws::base64url(&part.content),
+        last: part.last,
+        // The signatures of that block may be in the part that is withheld.
+        certified: if withheld_from.is_some() {
+            None
+        } else {
+            log.certified
+        },
+        withheld_from,
+    }))
 }
 
 fn approval(success: bool, payload: ApprovalPayload, audit_id: String) -> ApiResponse {
@@ -105,38 +128,41 @@ fn approval(success: bool, payload: ApprovalPayload, audit_id: String) -> ApiRes
 async fn request_approval(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.optional("assetId", parse::asset)?;
     let epoch = request.params.optional("epoch", parse::epoch)?;
-    let Some((asset, epoch)) = asset.clone().zip(epoch) else {
-        if asset.is_some() != epoch.is_some() {
-            let field = if asset.is_some() { "epoch" } else { "assetId" };
-            return Err(ApiError::missing(field, "both assetId and epoch, or neither"));
+    let (asset, epoch) = match (asset, epoch) {
+        (Some(asset), Some(epoch)) => (asset, epoch),
+        (Some(_), None) => return Err(ApiError::missing("epoch", BOTH_OR_NEITHER)),
+        (None, Some(_)) => return Err(ApiError::missing("assetId", BOTH_OR_NEITHER)),
+        (None, None) => {
+            let id = ledger::crypto::jws::base64url(&request.backend.nonce()[..12]);
+            return Ok(approval(true, ApprovalPayload::default(), id));
         }
-        let id = ledger::crypto::jws::base64url(&request.backend.nonce()[..12]);
-        return Ok(approval(true, ApprovalPayload::default(), id));
     };
+
     let ledger = request.ledger_at(epoch).await?;
     require_asset(&ledger, &asset)?;
     let rule = ledger
         .asset(&asset)
         .map(|asset| asset.audit.clone())
         .unwrap_or_default();
-    let next = ledger.seals(&asset, epoch).len();
+    let next_version = ledger.seals(&asset, epoch).len();
+
     let payload = ApprovalPayload {
         asset_id: Some(asset.to_string()),
         epoch: Some(epoch.get()),
-        version: Some(next),
+        version: Some(next_version),
         want: Some(rule.approvals),
         auditors: Some(rule.auditors.iter().copied().collect()),
     };
-    let id = audit_id(&asset, epoch, u32::try_from(next).unwrap_or(u32::MAX));
+    let id = audit_id(&asset, epoch, u32::try_from(next_version).unwrap_or(u32::MAX));
     Ok(approval(rule.approvals == 0, payload, id))
 }
 
 async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let default = match request.params.optional("auditors", list(AUDITORS, public_key))? {
+    let default_auditors = match request.params.optional("auditors", list(AUDITORS, public_key))? {
         Some(_) => None,
         None => gateways(&request).await?,
     };
-    outcome::submit(&request, rule(&request, default)?).await
+    outcome::submit(&request, rule(&request, default_auditors)?).await
 }
 
 /// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
@@ -145,6 +171,7 @@ async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiErr
     if !is_known {
         request.backend.barrier().await?;
     }
+
     let ledger = request.ledger();
     let development = ledger.genesis().filter(|genesis| genesis.development);
     Ok(development.map(|genesis| genesis.gateways.clone()))

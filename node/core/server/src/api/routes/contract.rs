@@ -19,7 +19,7 @@ use crate::api::wire::{self, notes, outcome};
 use crate::backend::Receipt;
 
 /// The maximum number of contracts per response.
-const LIMIT: usize = 10_000;
+const MAX_PAGE: usize = 10_000;
 
 const ADD_REFUSALS: &[&str] = &[
     "contract_exists",
@@ -83,6 +83,8 @@ async fn create(
         request.nonce.unwrap_or_else(|| request.backend.nonce())
     })?;
     let ids = new_ids(&action);
+
+    // The note on `valid_until` needs the date as it was written, which the action no longer has.
     let items = match action {
         Action::AddContracts { .. } => &request.batch[..],
         _ => std::slice::from_ref(&request.params),
@@ -94,7 +96,7 @@ async fn create(
     let note = notes::join([boundary, notes::depends_on_sealing(&action)]);
 
     let receipt = request.submit(action).await?;
-    Submitted::New(ids, note)
+    Submitted::New { ids, note }
         .response(&request, request.reader, receipt)
         .await
 }
@@ -132,31 +134,44 @@ fn new_ids(action: &Action) -> Vec<ContractId> {
 /// What the response to a write needs besides its outcome.
 pub(super) enum Submitted {
     /// New contracts, and a note on their request.
-    New(Vec<ContractId>, Option<String>),
+    New {
+        ids: Vec<ContractId>,
+        note: Option<String>,
+    },
     /// An undated change of status, and the first epoch in which the contract was cancelled before.
-    Undated(Change, Option<Epoch>),
+    Undated {
+        change: Change,
+        old_end: Option<Epoch>,
+    },
     Replacement(NewVersion),
 }
 
 impl Submitted {
     /// Call it before submitting the action. `None` if the outcome is enough.
     pub(super) fn of(request: &ApiRequest, action: &Action) -> Option<Submitted> {
-        Some(match action {
-            Action::ChangeContract { contract, change } => Submitted::Undated(
-                *change,
-                request
+        match action {
+            Action::ChangeContract { contract, change } => {
+                let old_end = request
                     .ledger()
                     .ppa(contract)
-                    .and_then(|ppa| ppa.cancelled_from()),
-            ),
-            Action::ReplaceContract { replacement } => {
-                Submitted::Replacement(NewVersion::signed(replacement, request))
+                    .and_then(|ppa| ppa.cancelled_from());
+                Some(Submitted::Undated {
+                    change: *change,
+                    old_end,
+                })
             }
-            _ => Submitted::New(
-                Some(new_ids(action)).filter(|ids| !ids.is_empty())?,
-                notes::depends_on_sealing(action),
-            ),
-        })
+            Action::ReplaceContract { replacement } => {
+                Some(Submitted::Replacement(NewVersion::signed(replacement, request)))
+            }
+            _ => {
+                let ids = new_ids(action);
+                if ids.is_empty() {
+                    return None;
+                }
+                let note = notes::depends_on_sealing(action);
+                Some(Submitted::New { ids, note })
+            }
+        }
     }
 
     pub(super) async fn response(
@@ -166,7 +181,7 @@ impl Submitted {
         receipt: Receipt,
     ) -> Result<ApiResponse, ApiError> {
         let response = match (self, &receipt.outcome) {
-            (Submitted::New(ids, note), &Outcome::Batch { index, count }) => {
+            (Submitted::New { ids, note }, &Outcome::Batch { index, count }) => {
                 ApiResponse::json(AcceptedContracts {
                     index,
                     accepted: count,
@@ -175,7 +190,7 @@ impl Submitted {
                 })
             }
             (
-                Submitted::New(ids, note),
+                Submitted::New { ids, note },
                 Outcome::Contract { index, contract } | Outcome::ContractFrom { index, contract, .. },
             ) => {
                 let ledger = request.ledger();
@@ -188,7 +203,7 @@ impl Submitted {
                 })
             }
             (
-                Submitted::Undated(change, old_end),
+                Submitted::Undated { change, old_end },
                 Outcome::ContractFrom {
                     index,
                     contract,
@@ -216,15 +231,22 @@ impl Submitted {
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id = request.params.required("contractId", parse::contract)?;
     let epoch = request.params.terms_of()?;
+
     let ledger = request.ledger();
     let epoch = epoch.unwrap_or_else(|| ledger.epoch_now());
     let Some((contract, ppa)) = ledger.contract_in(&id, epoch).zip(ledger.ppa(&id)) else {
         return Err(Refusal::UnknownContract { contract: id }.into());
     };
+
     let mut shown = wire::disclosed(&ledger, &contract);
-    shown.version_id = wire::listed(ppa, epoch)
-        .version_id
-        .filter(|_| ppa.terms().id == id);
+    // A PPA is named by its first id (docs/reference/rules.md, "Versions of a contract"). Only a request for
+    // the PPA is told which version is in force.
+    let names_ppa = ppa.terms().id == id;
+    shown.version_id = if names_ppa {
+        wire::listed(ppa, epoch).version_id
+    } else {
+        None
+    };
     Ok(ApiResponse::json(shown))
 }
 
@@ -234,8 +256,9 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let partner = params.optional("partnerId", parse::asset)?;
     let status = params.optional("status", word(Status::ALL, Status::as_str))?;
     let epoch = params.terms_of()?;
-    let page = Page::within(params, 1000, LIMIT)?;
-    Ok(ApiResponse::streamed(LIMIT, move |out| {
+    let page = Page::within(params, 1000, MAX_PAGE)?;
+
+    Ok(ApiResponse::streamed(MAX_PAGE, move |out| {
         let (contracts, epoch, readable) = {
             let ledger = request.ledger();
             (
@@ -244,6 +267,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 request.reader.readable(&ledger, Part::Whole),
             )
         };
+
         let found = contracts.only(|record| {
             let terms = &AsRef::<Contract>::as_ref(record).terms;
             asset.as_ref().is_none_or(|asset| terms.asset == *asset)
@@ -251,6 +275,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 && status.is_none_or(|status| record.status_in(epoch) == status)
                 && (readable.has(&terms.asset) || readable.has(&terms.partner))
         });
+
         out.list(page, found.len(), move |out, place| {
             let shown = serde_json::json!(wire::offered(&request.ledger(), found.ppa(place), epoch));
             out.item(&shown);
@@ -261,8 +286,9 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn history(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.optional("assetId", parse::asset)?;
     let id = request.params.optional("contractId", parse::contract)?;
-    let page = Page::within(&request.params, 1000, LIMIT)?;
-    Ok(ApiResponse::streamed(LIMIT, move |out| {
+    let page = Page::within(&request.params, 1000, MAX_PAGE)?;
+
+    Ok(ApiResponse::streamed(MAX_PAGE, move |out| {
         let (ppas, epoch, readable) = {
             let ledger = request.ledger();
             (
@@ -271,12 +297,14 @@ async fn history(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 request.reader.readable(&ledger, Part::Whole),
             )
         };
+
         let found = ppas.only(|record| {
             let terms = &AsRef::<Contract>::as_ref(record).terms;
             let sides = [&terms.asset, &terms.partner];
             asset.as_ref().is_none_or(|asset| sides.contains(&asset))
                 && sides.iter().any(|side| readable.has(side))
         });
+
         out.list(page, found.len(), move |out, place| {
             let current = wire::offered(&request.ledger(), found.ppa(place), epoch);
             out.item(&serde_json::json!(wire::history(found.ppa(place), current)));

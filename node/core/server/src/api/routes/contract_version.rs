@@ -110,6 +110,7 @@ impl NewVersion {
         notes::join([self.date_note(ledger, terms), self.limit_note(terms)])
     }
 
+    /// Warns of a `valid_from` that was read as an epoch, but was probably meant as a year or a date.
     fn date_note(&self, ledger: &Ledger, terms: &Terms) -> Option<String> {
         let number = self.plain_number?.get();
         let start = terms.valid_from.map_or(0, Epoch::get);
@@ -135,6 +136,8 @@ impl NewVersion {
         ))
     }
 
+    /// Warns of a new energy outside `load_min..=load_max`. A version inherits these limits
+    /// (docs/reference/rules.md, "Versions of a contract").
     fn limit_note(&self, terms: &Terms) -> Option<String> {
         let energy = self.replacement.energy;
         let limit = match terms.load_max {
@@ -155,7 +158,10 @@ impl NewVersion {
 async fn rules_1_note(request: &ApiRequest, from: Epoch) -> Option<String> {
     let epoch = request.ledger().next_epoch_before_rules_3(from)?;
     let keeps_rules_1 = request.ledger_at(epoch).await.ok()?.check_totals(epoch).is_err();
-    keeps_rules_1.then(|| {
-        format!("epochs that were sealed under rules 1, such as {epoch}, keep the first price and energy")
-    })
+    if !keeps_rules_1 {
+        return None;
+    }
+    Some(format!(
+        "epochs that were sealed under rules 1, such as {epoch}, keep the first price and energy"
+    ))
 }

@@ -45,30 +45,42 @@ pub(crate) const ROUTES: &[Route] =
 const EXPECTED: &str =
     "the canonical bytes of a signed envelope: signer, nonce, not_after, action, signature";
 
-async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let read = |json: &Json| {
+/// The envelope's bytes: the request's body if that is binary, or else the parameter `envelope`.
+fn envelope_bytes(request: &ApiRequest) -> Result<Vec<u8>, ApiError> {
+    if let Some(bytes) = &request.bytes {
+        return Ok(bytes.to_vec());
+    }
+
+    let decode = |json: &Json| {
         let bytes = base64url_decode(&parse::string(json)?);
         bytes.ok_or_else(|| ParseError::Expected(format!("in base64url without padding, {EXPECTED}")))
     };
-    let bytes = match &request.bytes {
-        Some(bytes) => bytes.to_vec(),
-        None => request.params.required("envelope", read)?,
-    };
+    Ok(request.params.required("envelope", decode)?)
+}
+
+async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let bytes = envelope_bytes(&request)?;
     let envelope = Envelope::from_bytes(&bytes)
         .map_err(|error| ApiError::invalid_bytes("envelope", &bytes, format!("{EXPECTED} ({error})")))?;
     request_log::note_envelope(&envelope.action);
+
+    // Submitting consumes the envelope and changes the ledger, so first collect what each kind of response
+    // needs.
     let settled = match request.params.optional("batch", parse::flag)? {
         Some(true) => Submitted::many(&envelope.action),
         _ => Submitted::signed(&envelope.action),
     };
-    let brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
+    let is_brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
     let contracts = contract::Submitted::of(&request, &envelope.action);
     let order = meritorder::Submitted::of(&request, &envelope.action);
     let members = orders::ordering_members(&envelope.action);
+    // Where reads are private, the response shows only what the signer may read (docs/reference/api.md,
+    // "Private reads").
     let reader = match request.reader {
         Reader::Unrestricted => Reader::Unrestricted,
         _ => Reader::Key(envelope.signer),
     };
+
     admit(&*request.backend, request.limits, &envelope.action).await?;
     let reading = matches!(envelope.action, Action::UpdateReading { .. }).then(|| envelope.action.clone());
     let submitted = request.backend.submit_envelope(envelope).await;
@@ -77,12 +89,15 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         metering::check_before_stages(&request, reading, error).await?;
     }
     let receipt = submitted.map_err(|error| {
-        let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
-        batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again)
+        let decode_action = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
+        batch_errors::locate(error, &*request.backend, batch_errors::in_batch, decode_action)
     })?;
+
     let receipt = guard::restrict(&*request.backend, &bytes, receipt);
     match receipt.outcome {
-        Outcome::EpochSealed { .. } if brief => outcome::epoch_sealed(&request, receipt, Detail::Brief).await,
+        Outcome::EpochSealed { .. } if is_brief => {
+            outcome::epoch_sealed(&request, receipt, Detail::Brief).await
+        }
         _ if let Some(reading) = &reading => outcome::reading_response(&request, receipt, reading).await,
         _ if let Some(contracts) = contracts => contracts.response(&request, reader, receipt).await,
         _ if let Some(order) = order => order.response(&request, reader, receipt).await,

@@ -42,24 +42,29 @@ pub(crate) async fn inject(
 ) -> Response {
     let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, delay, lose, slow, wrong, stop, kill, mend, heal; and \"other\": 3 for the \
                     link to that node alone; a delay takes \"ms\": 300";
-    let command = command.map(
-        |Json(Injection {
-             node,
-             harm,
-             other,
-             ms,
-         })| {
-            let command = FaultCommand { node, harm, other };
-            ms.map_or(ParentRequest::Fault(Some(command)), |ms| {
-                ParentRequest::Delay(command, ms)
-            })
-        },
-    );
-    let command = command.map_err(|_| ApiError::invalid("body", "something else".to_owned(), expected));
+    let command = match command {
+        Ok(Json(injection)) => Ok(parent_request(injection)),
+        Err(_) => Err(ApiError::invalid("body", "something else".to_owned(), expected)),
+    };
+
     let result = forward(&state, &request, command).await;
     result.unwrap_or_else(|error| state.error_response(&error))
 }
 
+fn parent_request(injection: Injection) -> ParentRequest {
+    let command = FaultCommand {
+        node: injection.node,
+        harm: injection.harm,
+        other: injection.other,
+    };
+    match injection.ms {
+        Some(delay_ms) => ParentRequest::Delay(command, delay_ms),
+        None => ParentRequest::Fault(Some(command)),
+    }
+}
+
+/// Passes a command on to `gridseal up`. A client that may not use this route is refused before an invalid
+/// command is.
 async fn forward(
     state: &AppState,
     request: &Parts,
@@ -118,12 +123,14 @@ fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel,
     let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
     let headers = &request.headers;
     let from = request.extensions.get::<ClientAddr>().map_or("", |from| &from.0);
+
     csrf::may_write(headers)?;
     if !is_loopback(from) || !has_loopback_host(headers) {
         return Err(refused(
             "faults and live trading can be controlled only from this machine, with a loopback host name such as 127.0.0.1",
         ));
     }
+
     // The web page polls with GET, which changes nothing and isn't worth a search of the processes.
     let is_proxy = |from: SocketAddr| {
         !request.method.is_safe()
@@ -134,6 +141,7 @@ fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel,
             "faults and live trading can't be controlled through a proxy; connect to the node itself, with HTTP/1.1",
         ));
     }
+
     state.backend.parent().ok_or_else(|| {
         refused(
             "only a development cluster that `gridseal up` started supports fault injection and live trading",

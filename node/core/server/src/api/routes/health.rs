@@ -26,6 +26,7 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     if health.disk_wait >= disk_watchdog::HUNG_AFTER {
         return vec![disk_watchdog::describe(health.disk_wait)];
     }
+
     let mut missing = Vec::new();
     if let Some(link) = health.broken_link {
         missing.push(broken_link(status.node, link.leader, link.outbound, link.inbound));
@@ -38,6 +39,7 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     } else if let Some((leader, waited)) = health.stalls.entries {
         missing.push(no_entries(status.node, leader, waited));
     }
+
     if !ledger.begun {
         // Without the genesis the node knows neither the ledger's time nor any key, so it would refuse valid requests.
         missing.push("the genesis is not applied yet".to_owned());
@@ -52,6 +54,7 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
         }
         Some(_) => {}
     }
+
     missing.extend(status.alarms.iter().map(|alarm| format!("alarm: {alarm}")));
     missing
 }
@@ -117,18 +120,19 @@ pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
 pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -> Response {
     let ready = not_ready(&*state.backend).is_empty();
     let text = state.metrics.text(&*state.backend, ready);
-    let (kind, text) =
-        if !headers.contains_key(ACCEPT) || body::accepts(&headers, "application/openmetrics-text") {
-            ("application/openmetrics-text; version=1.0.0; charset=utf-8", text)
-        } else {
-            ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text))
-        };
-    let kind = HeaderValue::from_static(kind);
-    (
-        [(CONTENT_TYPE, kind), (NOW, HeaderValue::from(state.now().get()))],
-        text,
-    )
-        .into_response()
+    let wants_open_metrics =
+        !headers.contains_key(ACCEPT) || body::accepts(&headers, "application/openmetrics-text");
+    let (media, text) = if wants_open_metrics {
+        ("application/openmetrics-text; version=1.0.0; charset=utf-8", text)
+    } else {
+        ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text))
+    };
+
+    let headers = [
+        (CONTENT_TYPE, HeaderValue::from_static(media)),
+        (NOW, HeaderValue::from(state.now().get())),
+    ];
+    (headers, text).into_response()
 }
 
 #[cfg(test)]

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::model::contract::{Delivery, Direction, Record};
+use ledger::model::contract::ppa::Ppa;
+use ledger::model::contract::{Contract, Delivery, Direction, Record};
 use ledger::query::listing::Listing;
-use ledger::{Action, AssetId, Epoch, Outcome};
+use ledger::state::rules_version::Order;
+use ledger::{Action, AssetId, Epoch, Ledger, Outcome};
 use protocol::id_text::{command_line, quoted_id};
 use protocol::review::SentContracts;
 use protocol::{actions, request};
@@ -32,6 +34,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let page = Page::from_params(&request.params)?;
     let epoch = request.params.terms_of()?;
     require_asset(&request.ledger(), &asset)?;
+
     let epoch = epoch.unwrap_or_else(|| request.ledger().epoch_now());
     let order = request.ledger_at(epoch).await?.order_in(epoch);
     Ok(ApiResponse::streamed(0, move |out| {
@@ -48,6 +51,7 @@ async fn set(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let Some(submitted) = Submitted::of(&request, &action) else {
         return outcome::submit(&request, action).await;
     };
+
     let receipt = request.submit(action).await?;
     Submitted { sent, ..submitted }
         .response(&request, request.reader, receipt)
@@ -61,6 +65,18 @@ pub(super) struct Submitted {
     /// The asset's contracts before the change, in creation order.
     before: Listing<Record>,
     sent: SentContracts,
+}
+
+/// The ledger's state after a new merit order, in the change's first epoch.
+struct Reordered<'a> {
+    epoch: Epoch,
+    order: Order,
+    /// The asset's contracts as they are now, in creation order.
+    contracts: Listing<Record>,
+    /// The contracts that the change listed, as it left them, by the age of their PPA.
+    listed: BTreeMap<u32, &'a Contract>,
+    /// A note on the epoch from which an undated change applies.
+    date_note: Option<String>,
 }
 
 impl Submitted {
@@ -86,7 +102,7 @@ impl Submitted {
         receipt: Receipt,
     ) -> Result<ApiResponse, ApiError> {
         let may_read = reader.reads(&request.ledger(), Part::Whole, &self.asset);
-        let (listed, from) = match &receipt.outcome {
+        let (recorded, valid_from) = match &receipt.outcome {
             Outcome::MeritOrder { contracts, .. } if may_read => (contracts, None),
             Outcome::MeritOrderFrom {
                 contracts,
@@ -95,37 +111,27 @@ impl Submitted {
             } if may_read => (contracts, Some(*valid_from)),
             _ => return outcome::response(request, receipt).await,
         };
-        let (after, order, epoch, listed, mut date_note) = {
-            let ledger = &request.ledger();
-            let epoch = from.unwrap_or(ledger.epoch_now());
-            let (ppas, recorded): (Vec<_>, Vec<_>) = listed
-                .iter()
-                .filter_map(|contract| Some((ledger.ppa(&contract.terms.id)?, contract)))
-                .unzip();
-            let undated = from.filter(|_| !self.is_dated).map(Epoch::get);
-            let note = undated.and_then(|from| notes::Undated { ledger, reader, from }.order(&ppas));
-            let by_age: BTreeMap<u32, _> = ppas.iter().map(|ppa| ppa.age()).zip(recorded).collect();
-            (
-                ledger.list_contracts_of(&self.asset),
-                ledger.order_in(epoch),
-                epoch,
-                by_age,
-                note,
-            )
-        };
-        let split = self.split_pools(&after, epoch);
-        let after = after.by_rank(order);
-        let mut ppas: Vec<_> = (0..after.len()).map(|place| after.ppa(place)).collect();
-        // A later order may have moved the listed contracts.
+
+        let Reordered {
+            epoch,
+            order,
+            contracts,
+            listed,
+            date_note,
+        } = self.reordered(&request.ledger(), reader, recorded, valid_from);
+        let split = self.split_pools(&contracts, epoch);
+
+        let ranked = contracts.by_rank(order);
+        let mut ppas: Vec<_> = (0..ranked.len()).map(|place| ranked.ppa(place)).collect();
+        // A later order may have moved the listed contracts, so sort them by their recorded priorities
+        // (docs/reference/rules.md, "Terms apply per epoch").
         ppas.sort_by_key(|ppa| {
-            let sells = ppa.terms().direction == Direction::To;
+            let comes_last = order.has_sales_last() && ppa.terms().direction == Direction::To;
             let priority = listed.get(&ppa.age()).map(|recorded| recorded.priority);
-            (
-                order.has_sales_last() && sells,
-                priority.unwrap_or_else(|| ppa.as_of(epoch).priority),
-            )
+            (comes_last, priority.unwrap_or_else(|| ppa.as_of(epoch).priority))
         });
-        let items = ppas.into_iter().map(|ppa| {
+
+        let items = ppas.into_iter().enumerate().map(|(place, ppa)| {
             let mut item = wire::listed(ppa, epoch);
             let id = ppa.terms().id.as_str();
             let recorded = listed.get(&ppa.age());
@@ -134,43 +140,85 @@ impl Submitted {
                 item.fields.priority = recorded.priority;
                 item.fields.balanced.0 = recorded.balanced;
             }
-            let is_omitted = recorded.is_none() && epoch.get() < ppa.lifetime().end;
+
+            let is_omitted = recorded.is_none() && !has_ended(ppa, epoch);
             let terms_note = if self.sent.is_empty() {
                 None
             } else {
                 self.sent.terms_note(&wire::history(ppa, item.clone()))
             };
             item.note = notes::join([
-                date_note.take(),
+                // The response is a bare list, so its first item carries the note on the whole change.
+                if place == 0 { date_note.clone() } else { None },
                 is_omitted.then(|| omitted_note(id, item.fields.priority)),
                 self.sent.status_note(&item),
                 terms_note,
                 split.contains(&ppa.age()).then(|| split_note(id)),
             ]);
-            item.fields.valid_from = from.map(Epoch::get).or(item.fields.valid_from);
+            item.fields.valid_from = valid_from.map(Epoch::get).or(item.fields.valid_from);
             item
         });
         Ok(ApiResponse::list(items).at(Some(receipt.now)))
     }
 
+    fn reordered<'a>(
+        &self,
+        ledger: &Ledger,
+        reader: Reader,
+        recorded: &'a [Contract],
+        valid_from: Option<Epoch>,
+    ) -> Reordered<'a> {
+        let epoch = valid_from.unwrap_or(ledger.epoch_now());
+        let (ppas, recorded): (Vec<_>, Vec<_>) = recorded
+            .iter()
+            .filter_map(|contract| Some((ledger.ppa(&contract.terms.id)?, contract)))
+            .unzip();
+        let date_note = match valid_from.map(Epoch::get) {
+            Some(from) if !self.is_dated => notes::Undated { ledger, reader, from }.order(&ppas),
+            _ => None,
+        };
+
+        Reordered {
+            epoch,
+            order: ledger.order_in(epoch),
+            contracts: ledger.list_contracts_of(&self.asset),
+            listed: ppas.iter().map(|ppa| ppa.age()).zip(recorded).collect(),
+            date_note,
+        }
+    }
+
     /// The ages of the contracts that formed a pool, and no longer have one priority. `after` is in creation order.
     fn split_pools(&self, after: &Listing<Record>, epoch: Epoch) -> BTreeSet<u32> {
-        let mut pools = BTreeMap::<_, Vec<(u32, i64)>>::new();
+        struct Member {
+            age: u32,
+            new_priority: i64,
+        }
+
+        let mut pools = BTreeMap::<_, Vec<Member>>::new();
         for place in 0..self.before.len().min(after.len()) {
             let ppa = self.before.ppa(place);
             if let Delivery::Shared { share } = ppa.terms().delivery
-                && epoch.get() < ppa.lifetime().end
+                && !has_ended(ppa, epoch)
             {
+                // Contracts with and without a share form separate pools (docs/reference/rules.md, "Pools").
                 let pool = (ppa.terms().direction, share.is_some(), ppa.as_of(epoch).priority);
-                pools
-                    .entry(pool)
-                    .or_default()
-                    .push((ppa.age(), after.ppa(place).as_of(epoch).priority));
+                pools.entry(pool).or_default().push(Member {
+                    age: ppa.age(),
+                    new_priority: after.ppa(place).as_of(epoch).priority,
+                });
             }
         }
-        pools.retain(|_, pool| pool.iter().any(|(_, priority)| *priority != pool[0].1));
-        pools.into_values().flatten().map(|(age, _)| age).collect()
+
+        pools.retain(|_, pool| {
+            pool.iter()
+                .any(|member| member.new_priority != pool[0].new_priority)
+        });
+        pools.into_values().flatten().map(|member| member.age).collect()
     }
+}
+
+fn has_ended(ppa: Ppa<'_>, epoch: Epoch) -> bool {
+    ppa.lifetime().end <= epoch.get()
 }
 
 fn omitted_note(id: &str, priority: i64) -> String {

@@ -9,7 +9,7 @@ use ledger::{Action, AssetId, Ledger, Refusal, Timestamp};
 use protocol::actions::metering::{exchange, reading, set_direction};
 use protocol::request;
 
-use super::asset::search_pattern;
+use super::asset::Search;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, parse};
 use crate::api::reader::Part;
@@ -17,7 +17,7 @@ use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
 /// The maximum number of meters per response.
-const NEWEST: usize = 50;
+const MAX_METERS: usize = 50;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::metering::UpdateReading>(|request| Box::pin(update(request))).refusals(&[
@@ -38,7 +38,7 @@ pub(crate) const ROUTES: &[Route] = &[
 
 /// The next intermediate reading, if a reading is too far from the last one to be booked at once. It is interpolated at the start of
 /// the first epoch beyond the limit.
-fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Action> {
+fn stage(ledger: &Ledger, action: &Action, max_archived: usize) -> Option<Action> {
     let Action::UpdateReading {
         meter, time, reading, ..
     } = action
@@ -47,16 +47,24 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
     };
     let last = ledger.last_reading(meter)?;
     let epoch_ms = ledger.epoch_ms()?;
-    let from = last.time.get();
-    let to = time.unwrap_or(ledger.now());
-    let archived = ledger.needs_of(action).into_iter().nth(most_archived);
-    let many = from.checked_div(epoch_ms)? + MOST_EPOCHS;
-    let begins = epoch_ms.checked_mul(archived.map_or(many, |epoch| epoch.get().min(many)))?;
-    let begins = Timestamp::new(begins).ok()?;
+    let end = time.unwrap_or(ledger.now());
+
+    // The ledger refuses a reading that spans too many epochs (docs/reference/rules.md, "Meter readings").
+    let beyond_archive_limit = ledger.needs_of(action).into_iter().nth(max_archived);
+    let beyond_span_limit = last.time.get().checked_div(epoch_ms)? + MOST_EPOCHS;
+    let stage_epoch =
+        beyond_archive_limit.map_or(beyond_span_limit, |epoch| epoch.get().min(beyond_span_limit));
+    let stage_time = Timestamp::new(epoch_ms.checked_mul(stage_epoch)?).ok()?;
+
     Some(Action::UpdateReading {
         meter: meter.clone(),
-        time: Some(begins),
-        reading: interpolate((last.time, last.reading), (to, *reading), begins, ledger.now())?,
+        time: Some(stage_time),
+        reading: interpolate(
+            (last.time, last.reading),
+            (end, *reading),
+            stage_time,
+            ledger.now(),
+        )?,
         stage: true,
     })
 }
@@ -96,9 +104,11 @@ async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let action = reading(&request)?;
     // The previous reading may have come through another node.
     request.backend.barrier().await?;
-    let mut most_archived = usize::MAX;
+
+    // The archive's limit is unknown until a refusal names it.
+    let mut max_archived = usize::MAX;
     loop {
-        let stage = stage(&request.ledger(), &action, most_archived);
+        let stage = stage(&request.ledger(), &action, max_archived);
         let submitted = match &stage {
             Some(stage) => {
                 check_all_stages(&request.ledger(), &action)?;
@@ -106,11 +116,12 @@ async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             }
             None => request.submit(action.clone()).await,
         };
+
         match submitted {
             Ok(_) if stage.is_some() => {}
             Ok(receipt) => return outcome::reading_response(&request, receipt, &action).await,
-            Err(ApiError::Request(RequestError::TooManyArchived { most, .. })) if most < most_archived => {
-                most_archived = most;
+            Err(ApiError::Request(RequestError::TooManyArchived { most, .. })) if most < max_archived => {
+                max_archived = most;
             }
             Err(error) => {
                 let backend = &*request.backend;
@@ -130,19 +141,21 @@ async fn last(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 }
 
 async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let search_pattern = search_pattern(&request.params)?;
+    let search = Search::of(&request.params)?;
     let ledger = request.ledger();
     let readable = request.reader.readable(&ledger, Part::Values);
     let is_match = |meter: &AssetId| {
         readable.has(meter)
-            && search_pattern
+            && search
                 .as_ref()
-                .is_none_or(|(q, pattern)| q == meter.as_str() || pattern.is_match(meter.as_str()))
+                .is_none_or(|search| search.text == meter.as_str() || search.matches(meter))
     };
+
     let mut found: Vec<(&AssetId, &Reading)> =
         ledger.readings().filter(|(meter, _)| is_match(meter)).collect();
     found.sort_by_key(|(meter, reading)| (std::cmp::Reverse(reading.time), *meter));
-    found.truncate(NEWEST);
+    found.truncate(MAX_METERS);
+
     let visible = found
         .into_iter()
         .map(|(meter, reading)| wire::reading(meter, reading, !reading.stage));

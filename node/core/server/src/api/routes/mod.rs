@@ -6,9 +6,6 @@ mod asset_filter;
 mod audit;
 mod balancing;
 mod cluster;
-mod cluster_links;
-mod cluster_nodes;
-mod cluster_progress;
 mod community;
 mod contract;
 pub(super) mod contract_version;
@@ -26,9 +23,12 @@ mod settlement;
 pub(super) mod stream;
 pub(super) mod web_page;
 
-pub(crate) use self::cluster::status_json;
+pub(crate) use self::cluster::status::status_json;
 use crate::api::http::Route;
 use crate::api::http::suggest::nearest;
+
+/// The maximum edit distance between an unknown action's name and the one that is suggested.
+const MAX_TYPOS: usize = 4;
 
 pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
     const SERVICES: &[&[Route]] = &[
@@ -62,9 +62,9 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         parties::limits::ROUTES,
         parties::pending::ROUTES,
         cluster::ROUTES,
-        cluster_links::ROUTES,
-        cluster_nodes::ROUTES,
-        cluster_progress::ROUTES,
+        cluster::links::ROUTES,
+        cluster::nodes::ROUTES,
+        cluster::progress::ROUTES,
         envelope::ROUTES,
     ];
     SERVICES.iter().copied().flatten()
@@ -82,13 +82,18 @@ pub fn takes_text(action: &str, parameter: &str) -> bool {
     let Some(param) = route.and_then(|route| route.params.iter().find(|param| param.name == name)) else {
         return false;
     };
+
     let schema: serde_json::Value = serde_json::from_str(param.schema).unwrap_or_default();
     path.fold(&schema, |schema, field| &schema["properties"][field])["type"] == "string"
 }
 
 /// The action that was probably meant.
 pub(crate) fn similar(service: &str, action: &str) -> Option<&'static str> {
-    nearest(&format!("{service}.{action}"), all().map(|route| route.name), 4)
+    nearest(
+        &format!("{service}.{action}"),
+        all().map(|route| route.name),
+        MAX_TYPOS,
+    )
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use crate::client;
 
 pub(crate) const PATH: &str = "/api/relay";
 
+/// The actions that the trade panel uses. No others are relayed.
 const ACTIONS: [&str; 6] = [
     balancing::SealedBalance::NAME,
     balancing::SetSettlements::NAME,
@@ -58,6 +59,7 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
     };
     csrf::may_write(&request.headers)?;
     csrf::may_write_unsigned(&request.method, &request.headers, hosts)?;
+
     let Some(call) = call.filter(|call| ACTIONS.contains(&call.action.as_str())) else {
         let expected = format!(
             "JSON with node, action and parameters; the actions are {}",
@@ -65,6 +67,7 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
         );
         return Err(ApiError::invalid("body", "something else".to_owned(), expected));
     };
+
     let mut nodes = nodes.current(&*state.backend).into_iter();
     let Some(target) = nodes
         .find(|node| node.id == call.node)
@@ -76,6 +79,7 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
             "a node of the cluster file",
         ));
     };
+
     let mut relayed = client::ApiRequest::new(&call.action, &call.parameters);
     relayed.local = call.local;
     let (status, body) = match target.transmit(0, &relayed, None).await {

@@ -13,7 +13,7 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::Sum;
 
 /// The maximum timestamp, in milliseconds. No client needs the full range of epochs.
-const LATEST: i64 = 1 << 50;
+const MAX_TIME_MS: i64 = 1 << 50;
 
 pub(crate) const ROUTES: &[Route] =
     &[
@@ -26,17 +26,18 @@ async fn retrieve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let consumption = request
         .params
         .required("consumption", rounded(-MAX_SETTLEMENT, MAX_SETTLEMENT))?;
-    let start = request.params.required("startTime", whole(0, LATEST))?;
-    let end = request.params.required("endTime", whole(0, LATEST))?;
+    let start = request.params.required("startTime", whole(0, MAX_TIME_MS))?;
+    let end = request.params.required("endTime", whole(0, MAX_TIME_MS))?;
     if end <= start {
         return Err(request.params.invalid("endTime", "a time after startTime").into());
     }
+
     let consumption = i128::from(consumption);
-    let split = tariff::split(consumption, start.unsigned_abs(), end.unsigned_abs());
-    let [virtual_1, virtual_2] = split.map(|share| (share != 0).then_some(Sum(share)));
+    let [day_wh, night_wh] = tariff::split(consumption, start.unsigned_abs(), end.unsigned_abs());
+    let unless_zero = |energy_wh: i128| (energy_wh != 0).then_some(Sum(energy_wh));
     Ok(ApiResponse::json(Tariffs {
-        virtual_1,
-        virtual_2,
+        virtual_1: unless_zero(day_wh),
+        virtual_2: unless_zero(night_wh),
         co2eq: Sum(tariff::co2(consumption)),
     }))
 }

@@ -88,6 +88,7 @@ pub(crate) async fn file(State(state): State<AppState>, Path(name): Path<String>
         library.headers_mut().insert(CONTENT_ENCODING, gzip);
         return library;
     }
+
     match FILES.iter().find(|(known, ..)| *known == name) {
         Some((_, kind, content)) => serve(&state, kind, *content, "no-cache"),
         None => StatusCode::NOT_FOUND.into_response(),

@@ -21,7 +21,7 @@ use crate::api::wire::sealed;
 use crate::backend::Backend;
 
 /// The maximum number of balances per response.
-const MOST: usize = 100;
+const MAX_BALANCES: usize = 100;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::balancing::Balance>(|request| Box::pin(balance(request))).scope(ReadScope::Asset),
@@ -49,17 +49,19 @@ enum Energy {
 fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, meaning: Energy) -> Balance {
     let [upstream_from, upstream_to] = ledger.upstreams_in(asset, epoch);
     let figures = ledger.open_figures(asset, epoch);
-    let net = figures.energy_out - figures.energy_in;
-    let co2 = figures.co2_out - figures.co2_in;
-    let clearing = net + figures.upstream_energy;
-    let energy = match meaning {
-        Energy::Net => net,
-        Energy::Upstream => figures.upstream_energy + clearing,
+    let net_wh = figures.energy_out - figures.energy_in;
+    let net_co2_g = figures.co2_out - figures.co2_in;
+    let clearing_wh = net_wh + figures.upstream_energy;
+    let energy_wh = match meaning {
+        Energy::Net => net_wh,
+        Energy::Upstream => figures.upstream_energy + clearing_wh,
     };
-    let draws = if clearing == 0 {
+
+    // If sealing would book nothing, the energy exchanged so far decides which upstream is shown.
+    let draws = if clearing_wh == 0 {
         figures.upstream_energy > 0
     } else {
-        clearing > 0
+        clearing_wh > 0
     };
     let (upstream, from, to) = if draws {
         (&upstream_from, &upstream_from, asset)
@@ -70,13 +72,14 @@ fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, meaning: Energy) -> Bala
         from: from.as_str().into(),
         to: to.as_str().into(),
         epoch: epoch.get(),
-        energy: Sum(clearing),
-        co2eq: Sum(co2 + figures.upstream_co2),
+        energy: Sum(clearing_wh),
+        co2eq: Sum(net_co2_g + figures.upstream_co2),
     };
+
     let upstreams = [upstream, &upstream_from, &upstream_to];
     let mut fields = open_balance(asset, &figures, upstreams, clearing);
-    fields.energy = Sum(energy);
-    fields.co2eq = Sum(co2);
+    fields.energy = Sum(energy_wh);
+    fields.co2eq = Sum(net_co2_g);
     Balance::new(fields, JournalPrefix::all(ledger, asset, epoch))
 }
 
@@ -139,11 +142,13 @@ async fn versions(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let versions = ledger.seals(&asset, epoch).len();
         (versions, ledger.journal_len(&asset, epoch))
     };
+
     Ok(ApiResponse::streamed(statements, move |mut out| async move {
         let backend = &*request.backend;
         let visible = out.select_page(page, versions);
         out.begin(b'[');
         for place in visible {
+            // The newest version comes first.
             let version = u32::try_from(versions - 1 - place).ok();
             let sealed = {
                 let ledger = ledger_at(backend, epoch).await?;
@@ -171,25 +176,28 @@ async fn is_sealed(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 async fn latest(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.required("assetId", parse::asset)?;
-    let n = request.params.optional("n", page(MOST))?.unwrap_or(1) as u64;
+    let count = request.params.optional("n", page(MAX_BALANCES))?.unwrap_or(1) as u64;
     let before = request.params.optional("before", parse::epoch)?;
+
     let (newest_epoch, epoch_ms) = {
         let ledger = request.ledger();
         require_asset(&ledger, &asset)?;
         let epoch_ms = ledger.epoch_ms().unwrap_or(u64::MAX);
-        let future = Epoch::new(ledger.now().get() / epoch_ms + 1).ok();
-        (ledger.epochs_of(&asset, before.or(future), 1).pop(), epoch_ms)
+        let next_epoch = Epoch::new(ledger.now().get() / epoch_ms + 1).ok();
+        (ledger.epochs_of(&asset, before.or(next_epoch), 1).pop(), epoch_ms)
     };
+
     Ok(ApiResponse::streamed(LISTED, move |mut out| async move {
         let backend = &*request.backend;
         out.begin(b'[');
-        for back in 0..n {
+        for back in 0..count {
             let Some(epoch) = newest_epoch.and_then(|newest| newest.earlier(back)) else {
                 break;
             };
             if guard::is_withheld(&request, &asset, epoch).await? {
                 continue;
             }
+
             let mut balance = newest(backend, &asset, epoch).await?;
             let time = epoch.get().saturating_mul(epoch_ms);
             balance.fields.insert("time".to_owned(), time.into());

@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use ledger::{AssetId, ROOT, Refusal};
 use protocol::request;
-use protocol::response::books::bill::BillWithProof;
+use protocol::response::books::bill::{BillWithProof, EstimatedPartner};
 
 use super::bill_estimates;
 use crate::api::guard;
@@ -39,6 +39,7 @@ pub(crate) const ROUTES: &[Route] =
             .refusals(&["root_not_sealable"]),
     ];
 
+/// Reads the start or end of a period as text, for [`Period::parse`].
 fn edge(json: &Json) -> Result<String, ParseError> {
     match json {
         Json::Number(digits) => Ok(digits.clone()),
@@ -72,6 +73,7 @@ async fn check_withheld(request: &ApiRequest, proof: &Proof) -> Result<(), ApiEr
             }
         }
     }
+
     for epoch in with_groups {
         if guard::is_withheld(request, asset, epoch).await? {
             return Err(Denial::Moved(epoch.get()).into());
@@ -88,6 +90,7 @@ pub(super) fn asset_and_period(request: &ApiRequest) -> Result<(AssetId, Period)
     let zone = params.optional("zone", parse::text)?;
     let from = params.optional("from", edge)?;
     let to = params.optional("to", edge)?;
+
     let range = (from.as_deref(), to.as_deref());
     let epoch_ms = request.limits.epoch_ms.unsigned_abs();
     let period = Period::parse(
@@ -97,6 +100,7 @@ pub(super) fn asset_and_period(request: &ApiRequest) -> Result<(AssetId, Period)
         epoch_ms,
     );
     let period = period.map_err(|error| params.invalid(error.field, error.expected))?;
+
     if asset == *ROOT {
         return Err(Refusal::RootNotSealable {}.into());
     }
@@ -118,12 +122,14 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .params
         .optional("format", parse::word(FORMATS, |word| word))?;
     let (asset, period) = asset_and_period(&request)?;
+
     let head = request.ledger().head().map(|block| block.header.index);
     // Right after sealing, the nodes are still signing the block.
     if let Some(head) = head {
         request.backend.certified(head).await;
     }
-    let (media, form) = match format {
+
+    let (media, page_format) = match format {
         Some("html") => ("text/html; charset=utf-8", Some(Format::Html)),
         Some("invoice") => ("text/html; charset=utf-8", Some(Format::Invoice)),
         Some("csv") => ("text/csv; charset=utf-8", Some(Format::Csv)),
@@ -131,6 +137,7 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         _ => ("application/json", None),
     };
     let bytes = usize::try_from((period.epochs() * EPOCH_BYTES).min(MOST_BYTES)).unwrap_or(usize::MAX);
+
     Ok(ApiResponse::document(media, bytes, async move {
         let proof = request.backend.bill(asset, period).await?;
         let proof = proof.map_err(|too_large| period_too_large(&request, too_large))?;
@@ -139,26 +146,38 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             None | Some("json") => bill_estimates::partners(&request, &proof).await?,
             Some(_) => Vec::new(),
         };
-        raft::block_in_place(|| {
-            if format == Some("proof") {
-                return Ok(proof.to_json());
-            }
-            let why = |why| format!("this node's data give an invalid bill: {why}");
-            let bill = Bill::of(&proof).map_err(|invalid| RequestError::Damaged { why: why(invalid) })?;
-            Ok(match form {
-                Some(form) => bill.render(form),
-                // A second request may get a newer block or other signers, and so a proof that doesn't fit the page.
-                None if format == Some("invoice_with_proof") => {
-                    serde_json::json!({"invoice": bill.render(Format::Invoice), "proof": proof.to_json()})
-                        .to_string()
-                }
-                None => serde_json::to_string(&BillWithProof {
-                    bill,
-                    proof,
-                    estimated_partners,
-                })
-                .unwrap_or_default(),
-            })
-        })
+        raft::block_in_place(|| render(proof, format, page_format, estimated_partners))
     }))
+}
+
+/// The response's body. Without a `page_format` it is JSON, whose content `format` chooses.
+fn render(
+    proof: Proof,
+    format: Option<&str>,
+    page_format: Option<Format>,
+    estimated_partners: Vec<EstimatedPartner>,
+) -> Result<String, ApiError> {
+    if format == Some("proof") {
+        return Ok(proof.to_json());
+    }
+
+    let bill = Bill::of(&proof).map_err(|why| RequestError::Damaged {
+        why: format!("this node's data give an invalid bill: {why}"),
+    })?;
+    if let Some(page_format) = page_format {
+        return Ok(bill.render(page_format));
+    }
+
+    // A second request may get a newer block or other signers, and so a proof that doesn't fit the page.
+    if format == Some("invoice_with_proof") {
+        let both = serde_json::json!({"invoice": bill.render(Format::Invoice), "proof": proof.to_json()});
+        return Ok(both.to_string());
+    }
+
+    let body = BillWithProof {
+        bill,
+        proof,
+        estimated_partners,
+    };
+    Ok(serde_json::to_string(&body).unwrap_or_default())
 }

@@ -32,16 +32,22 @@ fn deciding_partners(ledger: &Ledger, proof: &Proof) -> AssetEpochs {
         .statements()
         .filter_map(|statement| statement.contract())
         .collect();
+
     let mut partners = AssetEpochs::new();
     for contract in ids.into_iter().filter_map(|id| ledger.contract(id)) {
         let terms = &contract.terms;
-        let partner = match terms.delivery {
-            _ if terms.price.get() == 0 => continue,
-            Delivery::Firm => continue,
-            _ if terms.partner == proof.asset => &terms.asset,
-            Delivery::AsAvailable => continue,
-            _ if terms.asset == proof.asset => &terms.partner,
-            _ => continue,
+        // No estimate changes the amount of a free or a firm contract.
+        if terms.price.get() == 0 || terms.delivery == Delivery::Firm {
+            continue;
+        }
+
+        // An owner's meters limit all non-firm contracts (docs/reference/rules.md, "Serving a contract").
+        let partner = if terms.partner == proof.asset {
+            &terms.asset
+        } else if terms.asset == proof.asset && terms.delivery != Delivery::AsAvailable {
+            &terms.partner
+        } else {
+            continue;
         };
         let valid = sealed.iter().filter(|epoch| terms.valid_in(**epoch));
         partners.entry(partner.clone()).or_default().extend(valid);

@@ -17,15 +17,15 @@ use crate::api::reader::Part;
 use crate::api::wire::Sum;
 
 /// The maximum number of epochs per response.
-const MOST: usize = 1000;
+const MAX_EPOCHS: usize = 1000;
 /// The maximum number of assets, and of contracts, listed in one response.
-const NAMED: usize = 100;
+const MAX_NAMED: usize = 100;
 /// The maximum number of epochs read from the archive for one response.
-const READ: usize = 48;
+const MAX_ARCHIVE_READS: usize = 48;
 /// A journal with more statements than this is summed off the async executor.
 const LONG_JOURNAL: usize = 256;
 /// The maximum depth of nested groups to descend into.
-const DEEPEST: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::balancing::Epochs>(|request| Box::pin(epochs(request))).scope(ReadScope::Filtered),
@@ -41,6 +41,7 @@ fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {
         epoch: state.epoch.get(),
         time: state.epoch.get().saturating_mul(epoch_ms),
         archived: state.figures.is_none(),
+        // Only certified epochs get archived.
         certified: state.figures.is_none_or(|figures| figures.certified),
         up_to_date: None,
         all_sealed: None,
@@ -55,7 +56,7 @@ fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {
 
 async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let before = request.params.optional("before", parse::epoch)?;
-    let limit = request.params.optional("limit", page(MOST))?.unwrap_or(100);
+    let limit = request.params.optional("limit", page(MAX_EPOCHS))?.unwrap_or(100);
     let lists_empty = request.params.optional("empty", parse::flag)?.unwrap_or(false);
 
     let ledger = request.ledger();
@@ -73,49 +74,58 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let is_up_to_date = ledger.up_to_date();
     let keeps_shares = ledger.unchanged_with_capped_pool();
     let reads_all = request.reader.reads_all(&ledger);
-    let states = states.iter().map(|known| {
-        let mut summary = summary(known, epoch_ms);
-        let needs_no_seal = is_up_to_date(known.epoch)
-            || keeps_shares(known.epoch)
-            || is_idle.as_ref().is_some_and(|is_idle| is_idle(known.epoch));
+    let states = states.iter().map(|state| {
+        let mut summary = summary(state, epoch_ms);
+        let needs_no_seal = is_up_to_date(state.epoch)
+            || keeps_shares(state.epoch)
+            || is_idle.as_ref().is_some_and(|is_idle| is_idle(state.epoch));
         summary.up_to_date = needs_no_seal.then_some(true);
-        summary.all_sealed = (!reads_all && !ledger.has_unsealed(known.epoch)).then_some(true);
-        summary.counts = summary.counts.filter(|_| reads_all);
+        // The counts cover all assets, so other readers learn only whether everything is sealed.
+        if !reads_all {
+            summary.counts = None;
+            summary.all_sealed = (!ledger.has_unsealed(state.epoch)).then_some(true);
+        }
         summary
     });
     Ok(ApiResponse::list(states))
 }
 
+/// What an asset got and gave in each epoch. A reader who may see only its meter values gets the epochs
+/// without figures.
 async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.required("assetId", parse::asset)?;
     let before = request.params.optional("before", parse::epoch)?;
-    let limit = request.params.optional("limit", page(MOST))?.unwrap_or(48);
-    let (epochs, epoch_ms, is_whole) = {
+    let limit = request.params.optional("limit", page(MAX_EPOCHS))?.unwrap_or(48);
+
+    let (epochs, epoch_ms, reads_whole) = {
         let ledger = request.ledger();
         require_asset(&ledger, &asset)?;
         let epochs = ledger.epochs_of(&asset, before, limit);
-        let is_whole = request.reader.reads(&ledger, Part::Whole, &asset);
-        (epochs, ledger.epoch_ms().unwrap_or_default(), is_whole)
+        let reads_whole = request.reader.reads(&ledger, Part::Whole, &asset);
+        (epochs, ledger.epoch_ms().unwrap_or_default(), reads_whole)
     };
-    let mut read = 0;
+
+    let mut archive_reads = 0;
     let mut series = Vec::with_capacity(epochs.len());
     for epoch in epochs {
-        let here = {
+        let mut exchanged = None;
+        {
             let ledger = request.ledger();
-            let is_here = ledger.uncached_files(epoch).is_none();
-            (is_whole && is_here).then(|| {
+            let is_in_memory = ledger.uncached_files(epoch).is_none();
+            if reads_whole && is_in_memory {
                 let is_long = ledger.journal_len(&asset, epoch) > LONG_JOURNAL;
-                raft::block_in_place_if(is_long, || ledger.exchanged(epoch, &asset))
-            })
-        };
-        let exchanged = match here {
-            None if is_whole && read < READ => {
-                read += 1;
-                request.backend.exchanged(epoch, &asset).await
+                exchanged = Some(raft::block_in_place_if(is_long, || {
+                    ledger.exchanged(epoch, &asset)
+                }));
             }
-            here => here,
-        };
-        // After a backdated move, the figures include another customer's energy until a reseal cancels it out.
+        }
+        if reads_whole && exchanged.is_none() && archive_reads < MAX_ARCHIVE_READS {
+            archive_reads += 1;
+            exchanged = request.backend.exchanged(epoch, &asset).await;
+        }
+
+        // After a backdated move, the figures include another customer's energy until a reseal cancels it
+        // out.
         let is_resealed = request.ledger().up_to_date()(epoch);
         if exchanged.is_some() && !is_resealed && guard::is_withheld(&request, &asset, epoch).await? {
             continue;
@@ -133,11 +143,13 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let epoch = request.params.required("epoch", parse::epoch)?;
     let group = request.params.optional("assetId", parse::asset)?;
-    let limit = request.params.optional("limit", page(NAMED))?.unwrap_or(20);
+    let limit = request.params.optional("limit", page(MAX_NAMED))?.unwrap_or(20);
+
     let ledger = request.ledger_at(epoch).await?;
     if let Some(group) = group.as_ref().filter(|group| **group != *ROOT) {
         require_asset(&ledger, group)?;
     }
+
     // An epoch may have a million statements, so scan it off the async executor.
     let ((group, flows), (deliveries, contracts)) = raft::block_in_place(|| {
         (
@@ -145,6 +157,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             ledger.deliveries(epoch, limit),
         )
     });
+
     let deliveries = deliveries.iter().filter_map(|(id, energy)| {
         let terms = &ledger.contract(id)?.terms;
         Some(Delivery {
@@ -162,6 +175,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         late: *is_sealed,
         error: refusal.as_ref().map(detail_of),
     });
+
     let parties = flows.parties.iter().map(|party| match party {
         Party::Asset { asset, is_group } => FlowParty::Asset {
             asset_id: asset.as_str().into(),
@@ -175,6 +189,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         to,
         energy: Sum(energy),
     });
+
     Ok(ApiResponse::json(EpochFlows {
         summary: summary(&ledger.epoch_state(epoch), ledger.epoch_ms().unwrap_or_default()),
         asset_id: group.as_str().into(),
@@ -193,9 +208,10 @@ fn flows(ledger: &Ledger, epoch: Epoch, group: Option<AssetId>, limit: usize) ->
         let flows = ledger.flows(epoch, &group, limit);
         return (group, flows);
     }
+
     let mut group = ROOT.clone();
     let mut flows = ledger.flows(epoch, &ROOT, limit);
-    for _ in 0..DEEPEST {
+    for _ in 0..MAX_DEPTH {
         let Some(only) = flows.only_group(&group).cloned() else {
             break;
         };
@@ -205,9 +221,13 @@ fn flows(ledger: &Ledger, epoch: Epoch, group: Option<AssetId>, limit: usize) ->
     (group, flows)
 }
 
-/// The parent of a group.
+/// The parent of a group: the upstream for its surplus, or else that for its deficit. The root has none.
 fn upstream(ledger: &Ledger, group: &AssetId) -> Option<AssetId> {
+    if *group == *ROOT {
+        return None;
+    }
+
     let rule = &ledger.asset(group)?.rule;
     let to = rule.upstream_to();
-    (group != &*ROOT).then(|| if to == *ROOT { rule.upstream_from() } else { to })
+    Some(if to == *ROOT { rule.upstream_from() } else { to })
 }

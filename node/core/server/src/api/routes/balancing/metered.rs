@@ -29,21 +29,26 @@ pub(crate) const ROUTES: &[Route] =
 
 async fn metered(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let meters = readable_meters(&request)?;
+
+    // The response may end early, and the client asks again for the rest (docs/reference/api.md, "Reading
+    // many meters").
     let mut found = Vec::new();
-    let mut count = 0;
-    let mut bytes = 0;
+    let mut statement_count = 0;
+    let mut archived_bytes = 0;
     for epoch in requested_epochs(&request)? {
         let statements = match request.backend.archived_values(epoch, &meters).await? {
             None => from_journals(&*request.ledger_at(epoch).await?, epoch, &meters),
             archived => archived,
         };
-        let Some(statements) = statements.filter(|more| count + more.len() <= MOST_STATEMENTS) else {
+        let Some(statements) = statements.filter(|more| statement_count + more.len() <= MOST_STATEMENTS)
+        else {
             break;
         };
+
         found.push(MeteredEpoch::new(epoch.get(), &statements));
-        count += statements.len();
-        bytes += request.ledger().archived_bytes(epoch).unwrap_or(0);
-        if bytes >= MOST_ARCHIVED_BYTES {
+        statement_count += statements.len();
+        archived_bytes += request.ledger().archived_bytes(epoch).unwrap_or(0);
+        if archived_bytes >= MOST_ARCHIVED_BYTES {
             break;
         }
         tokio::task::yield_now().await;
@@ -59,6 +64,7 @@ fn readable_meters(request: &ApiRequest) -> Result<BTreeSet<AssetId>, ApiError> 
     if !(1..=MOST_METERS).contains(&meters.len()) {
         return Err(request.params.invalid("assets", METERS).into());
     }
+
     let ledger = request.ledger();
     for meter in &meters {
         guard::require(&ledger, request.reader, Part::Values, meter)?;
@@ -72,6 +78,7 @@ fn from_journals(ledger: &Ledger, epoch: Epoch, meters: &BTreeSet<AssetId>) -> O
     if length > MOST_STATEMENTS {
         return None;
     }
+
     let mut own = Vec::new();
     for meter in meters {
         let journal = ledger.journal(meter, epoch).unwrap_or_default().statements;

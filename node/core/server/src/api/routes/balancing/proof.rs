@@ -26,6 +26,7 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .params
         .optional("version", whole(0, i64::from(u32::MAX)))?;
     let version = version.and_then(|version| u32::try_from(version).ok());
+
     let block = {
         let ledger = request.ledger_at(epoch).await?;
         require_asset(&ledger, &asset)?;
@@ -40,23 +41,25 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     if let Some(block) = block {
         request.backend.certified(block).await;
     }
+
     let ledger = request.ledger_at(epoch).await?;
-    match ledger.proof(&asset, epoch, version) {
-        Some(proof) => {
-            let generation = ledger.generation_proof(proof.header.index);
-            let links = links::for_voters(&ledger, &proof.voters);
-            Ok(ApiResponse::json(SealProof {
-                proof,
-                generation,
-                links,
-            }))
-        }
-        None => Err(ApiError::NotFound {
+    let Some(proof) = ledger.proof(&asset, epoch, version) else {
+        return Err(ApiError::NotFound {
             code: "unknown_version",
             message: format!("`{asset}` epoch {epoch} has no such version"),
             field: "version",
-        }),
-    }
+        });
+    };
+
+    // With these, a verifier needs only the genesis (docs/reference/rules.md, "Digests, blocks and
+    // certificates").
+    let generation = ledger.generation_proof(proof.header.index);
+    let links = links::for_voters(&ledger, &proof.voters);
+    Ok(ApiResponse::json(SealProof {
+        proof,
+        generation,
+        links,
+    }))
 }
 
 async fn decode(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -67,6 +70,7 @@ async fn decode(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             .invalid("seal", "a compact JWT with a JSON object in it, of at most 8 KiB")
             .into());
     };
+
     let is_signer = |(_, key): &(NodeId, PublicKey)| token.kid.as_deref() == Some(&*thumbprint(key));
     let signer = request.ledger().node_keys().clone().into_iter().find(is_signer);
     let node = signer.filter(|(_, key)| token.verify(key)).map(|(node, _)| node);

@@ -51,8 +51,9 @@ async fn many(request: ApiRequest, mode: Mode) -> Result<ApiResponse, ApiError> 
     let action = batch(&request, mode)?;
     let settled = Submitted::many(&action);
     let submitted = request.submit(action).await;
-    let again = || batch(&request, mode).ok();
-    let receipt = submitted
-        .map_err(|error| batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again))?;
+    let rebuild_action = || batch(&request, mode).ok();
+    let receipt = submitted.map_err(|error| {
+        batch_errors::locate(error, &*request.backend, batch_errors::in_batch, rebuild_action)
+    })?;
     outcome::settlement_response(&request, receipt, settled).await
 }

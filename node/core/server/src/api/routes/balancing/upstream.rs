@@ -14,7 +14,7 @@ use crate::api::routes::asset::PresentRules;
 use crate::api::wire;
 
 /// The number of items above which sorting would block other requests for too long.
-const MANY: usize = 1_000;
+const MAX_INLINE_SORT: usize = 1_000;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::balancing::Peers>(|request| Box::pin(peers(request))).scope(ReadScope::Asset),
@@ -26,7 +26,8 @@ async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let asset = request.params.required("assetId", parse::asset)?;
     let page = Page::from_params(&request.params)?;
     require_asset(&request.ledger(), &asset)?;
-    Ok(ApiResponse::streamed(MANY, move |out| {
+
+    Ok(ApiResponse::streamed(MAX_INLINE_SORT, move |out| {
         let (downstream, rules, readable) = {
             let ledger = request.ledger();
             let readable = request.reader.readable(&ledger, Part::Values);
@@ -36,14 +37,16 @@ async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 readable,
             )
         };
-        let downstream = raft::block_in_place_if(downstream.len() > MANY, || {
-            let named = |rule: &Rule| [&rule.from, &rule.to].contains(&&Some(asset.clone()));
+
+        let downstream = raft::block_in_place_if(downstream.len() > MAX_INLINE_SORT, || {
+            let leads_here = |rule: &Rule| [&rule.from, &rule.to].contains(&&Some(asset.clone()));
             let present = downstream.only(|record| {
                 let below: &Asset = record.as_ref();
-                named(rules.rule(below)) && readable.has(&below.id)
+                leads_here(rules.rule(below)) && readable.has(&below.id)
             });
             present.by_id()
         });
+
         out.list(page, downstream.len(), move |out, place| {
             let below = downstream.at(place).as_ref();
             out.item(&wire::asset(below, rules.rule(below)));
@@ -59,7 +62,12 @@ async fn upstream(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .unwrap_or(-1);
     let epoch = request.params.terms_of()?;
     require_asset(&request.ledger(), &id)?;
+
     let epoch = epoch.unwrap_or_else(|| request.ledger().epoch_now());
-    let [from, to] = request.ledger_at(epoch).await?.upstreams_in(&id, epoch);
-    Ok(ApiResponse::json(if energy < 0 { from } else { to }))
+    let [for_deficit, for_surplus] = request.ledger_at(epoch).await?.upstreams_in(&id, epoch);
+    Ok(ApiResponse::json(if energy < 0 {
+        for_deficit
+    } else {
+        for_surplus
+    }))
 }

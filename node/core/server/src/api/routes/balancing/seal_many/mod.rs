@@ -58,19 +58,19 @@ async fn plan(request: &ApiRequest, epochs: &[Epoch], is_ordered: bool) -> Vec<P
 
 /// Responds with the results of as many epochs as were sealed without a gap.
 async fn submit(request: &ApiRequest, parts: &[Part], is_ordered: bool) -> Result<ApiResponse, ApiError> {
-    let at_once = if is_ordered { 1 } else { parts.len() };
+    let parts_per_wave = if is_ordered { 1 } else { parts.len() };
 
     let mut results = Vec::new();
-    let mut now = None;
-    'waves: for wave in parts.chunks(at_once) {
+    let mut ledger_time = None;
+    'waves: for wave in parts.chunks(parts_per_wave) {
         let answers = join_all(wave.iter().map(|part| outcome_of(request, part))).await;
         for (part, answer) in wave.iter().zip(answers) {
             match answer {
                 Ok((outcome, applied_at)) => {
-                    now = now.max(applied_at);
-                    let own = results_of(part, &outcome)?;
-                    let has_stopped = own.len() < part.epochs.len();
-                    results.extend(own);
+                    ledger_time = ledger_time.max(applied_at);
+                    let part_results = results_of(part, &outcome)?;
+                    let has_stopped = part_results.len() < part.epochs.len();
+                    results.extend(part_results);
                     if has_stopped {
                         break 'waves;
                     }
@@ -89,11 +89,14 @@ async fn submit(request: &ApiRequest, parts: &[Part], is_ordered: bool) -> Resul
                 Err(error) => return Err(error),
             }
         }
+
+        // Ordered sealing stops at the first epoch with held assets (docs/reference/api.md, "Sealing many
+        // epochs").
         if results.last().is_some_and(|last| !last.held.is_empty()) {
             break;
         }
     }
-    Ok(ApiResponse::json(results).at(now))
+    Ok(ApiResponse::json(results).at(ledger_time))
 }
 
 /// A part's outcome, and the ledger's time if it had to be submitted.
@@ -108,18 +111,22 @@ async fn outcome_of(request: &ApiRequest, part: &Part) -> Result<(Outcome, Optio
 
 /// The number of epochs that fit into one request; at least one.
 fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
-    let mut statements = 0;
     let contracts = ledger.list_contracts().len() as u64;
-    let fits = |epoch: &&Epoch| {
+    let mut statements = 0;
+    let mut count = 0;
+    for &epoch in epochs {
         // A contract can book in an epoch that has no statements yet.
         statements += contracts;
-        statements += match ledger.epoch_state(**epoch).figures {
+        statements += match ledger.epoch_state(epoch).figures {
             Some(figures) => figures.statements as u64,
-            None => ledger.archived_bytes(**epoch).unwrap_or(0) / ARCHIVED_STATEMENT_BYTES,
+            None => ledger.archived_bytes(epoch).unwrap_or(0) / ARCHIVED_STATEMENT_BYTES,
         };
-        statements <= MOST_STATEMENTS
-    };
-    epochs.iter().take_while(fits).count().max(1)
+        if statements > MOST_STATEMENTS {
+            break;
+        }
+        count += 1;
+    }
+    count.max(1)
 }
 
 /// The results of a part's epochs. The last ones are missing if its action stopped early.

@@ -102,6 +102,7 @@ fn remembered<'a>(
     key: Nonce,
     grouping: &Grouping,
 ) -> BTreeMap<Epoch, Earlier<'a>> {
+    // An earlier action's nonce comes from its first epoch, which may lie before all of these.
     let possible_starts =
         |&epoch: &Epoch| (0..EpochRange::MAX_EPOCHS).filter_map(move |back| epoch.earlier(back));
     let starts = BTreeSet::from_iter(epochs.iter().flat_map(possible_starts));
@@ -115,18 +116,20 @@ fn remembered<'a>(
         let Some(outcome) = ledger.remembered_without_seals(&id) else {
             continue;
         };
-        let (range, turns) = match outcome {
+
+        // An action may have stopped before the end of its range (docs/reference/rules.md, "A whole epoch").
+        let (range, epochs_done) = match outcome {
             Outcome::EpochsSealed { range, seals, .. } => (*range, seals.len()),
             _ => (EpochRange::of(start), 1),
         };
 
         let earlier = Earlier { range, outcome };
-        for epoch in range.epochs().take(turns) {
+        for epoch in range.epochs().take(epochs_done) {
             let known = found.entry(epoch).or_insert(earlier);
-            if outcome
+            let is_older = outcome
                 .index()
-                .is_some_and(|index| Some(index) < known.outcome.index())
-            {
+                .is_some_and(|index| Some(index) < known.outcome.index());
+            if is_older {
                 *known = earlier;
             }
         }

@@ -15,12 +15,12 @@ pub(crate) const ROUTES: &[Route] =
     ];
 
 async fn unlinked(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let all = Endorsements::of(&request.ledger()).ok_or(RequestError::NoLeader)?;
-    let voters = all
+    let endorsements = Endorsements::of(&request.ledger()).ok_or(RequestError::NoLeader)?;
+    let voters = endorsements
         .missing()
         .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
     Ok(ApiResponse::json(Unlinked {
         voters,
-        admins: all.admins,
+        admins: endorsements.admins,
     }))
 }

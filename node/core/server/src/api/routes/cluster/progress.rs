@@ -31,26 +31,30 @@ fn newest_certified(ledger: &Ledger, before: Option<Epoch>) -> Option<Epoch> {
 async fn certified_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let before = request.params.optional("before", parse::epoch)?;
     let is_own_only = request.params.optional("own", parse::flag)?.unwrap_or(false);
-    let here = request.backend.status().node;
+
+    let own_id = request.backend.status().node;
     let own_epoch = newest_certified(&request.ledger(), before).map(Epoch::get);
     let own = || CertifiedEpoch {
-        node: here,
+        node: own_id,
         epoch: own_epoch,
         error: None,
     };
     if is_own_only {
         return Ok(ApiResponse::json(vec![own()]));
     }
-    let mut query = request::cluster::CertifiedEpochs::new().own(true);
-    query.before = before.map(Epoch::get);
-    let ask = &client::ApiRequest::of(&query).local();
+
+    // With `own`, the other nodes answer only for themselves, and don't query the cluster in turn.
+    let mut own_only = request::cluster::CertifiedEpochs::new().own(true);
+    own_only.before = before.map(Epoch::get);
+    let query = &client::ApiRequest::of(&own_only).local();
     let nodes = request.cluster_nodes.current(&*request.backend);
     let token = &guard::node_token(&*request.backend);
+
     let answers = nodes.iter().map(|node| async move {
-        if node.id == here {
+        if node.id == own_id {
             return own();
         }
-        let answer = node.fetch(ask, token.as_deref()).await;
+        let answer = node.fetch(query, token.as_deref()).await;
         let answer =
             answer.and_then(|list| CertifiedEpoch::deserialize(&list[0]).map_err(|error| error.to_string()));
         answer.unwrap_or_else(|error| CertifiedEpoch {

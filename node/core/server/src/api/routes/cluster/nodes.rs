@@ -17,11 +17,11 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+use super::status::node_status;
 use crate::api::guard;
 use crate::api::http::cluster_nodes::ClusterNode;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::api::routes::cluster::node_status;
 use crate::client;
 
 /// How long a response is cached.
@@ -41,16 +41,16 @@ async fn dial_outs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 /// The members that only dial out, as this node sees them.
 async fn own_dial_outs(request: &ApiRequest) -> Vec<DialOut<Value>> {
     let mut cache = request.cluster_nodes.dial_outs.lock().await;
-    if let Some((made, members)) = &*cache
-        && made.elapsed() < DIAL_OUTS_TTL
+    if let Some((cached_at, members)) = &*cache
+        && cached_at.elapsed() < DIAL_OUTS_TTL
     {
         return members.clone();
     }
 
-    let own = request.backend.status().node;
+    let own_id = request.backend.status().node;
     let mut members = Vec::new();
     for (node, answer) in request.backend.dial_outs().await {
-        let status = if node == own {
+        let status = if node == own_id {
             Some(json!(node_status(&*request.backend)))
         } else {
             answer.and_then(|json| serde_json::from_slice::<Value>(&json).ok())
@@ -74,12 +74,13 @@ async fn add_dial_outs(request: &ApiRequest, nodes: &[ClusterNode], statuses: &m
     if !pairs.any(|(node, status)| status.is_err() && is_dial_out(node.api())) {
         return;
     }
-    let own = request.backend.status().node;
-    let ask = &client::ApiRequest::of(&request::cluster::DialOuts::new()).local();
+
+    let own_id = request.backend.status().node;
+    let query = &client::ApiRequest::of(&request::cluster::DialOuts::new()).local();
     let mut requests = Vec::new();
     for (node, status) in nodes.iter().zip(&*statuses) {
-        if node.id != own && status.is_ok() {
-            requests.push(node.fetch(ask, None));
+        if node.id != own_id && status.is_ok() {
+            requests.push(node.fetch(query, None));
         }
     }
     for response in join_all(requests).await.into_iter().flatten() {
@@ -87,6 +88,8 @@ async fn add_dial_outs(request: &ApiRequest, nodes: &[ClusterNode], statuses: &m
     }
 }
 
+/// Replaces each failed status with the one that `members` has for that node. `statuses` is in the order of
+/// `nodes`.
 fn fill_in(nodes: &[ClusterNode], statuses: &mut [Result<Value, String>], members: Vec<DialOut<Value>>) {
     for member in members {
         if let Some(place) = nodes.iter().position(|node| node.id == member.node)
@@ -133,6 +136,7 @@ async fn digests(
     join_all(requests).await.into_iter().flatten().collect()
 }
 
+/// Collects all nodes' statuses, and compares their chains.
 async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>) -> Value {
     let mut statuses = statuses(nodes, &node_status(&*request.backend)).await;
     add_dial_outs(request, nodes, &mut statuses).await;
@@ -149,6 +153,8 @@ async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>
             newest.extend(status.newest_block.map(|block| (node, block)));
         }
     }
+
+    // Nodes may lag, so compare the newest block that all of them should have.
     let common = newest.iter().map(|(_, block)| block.index).min();
     let agreed = match common {
         None => None,
@@ -159,6 +165,7 @@ async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>
         || "Nothing is sealed yet.".to_owned(),
         |agreed| sentence(agreed, &ids, &alarmed),
     );
+
     let nodes = nodes.iter().zip(&statuses).map(|(node, status)| Node {
         node: node.id,
         api: node.api().to_owned(),
@@ -176,34 +183,38 @@ async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>
 /// Splits the nodes into those with the most common digest of `block`, and the others. A node with an alarm never counts as agreeing:
 /// its ledger may have the common block although its actors computed another.
 fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>, alarmed: &[NodeId]) -> Agreed {
-    let count = |digest: &Option<Hex>| {
-        digests
+    let votes = |digest: &Option<Hex>| {
+        let holders = digests
             .iter()
-            .filter(|(id, other)| other == digest && !alarmed.contains(id))
-            .count()
+            .filter(|(id, other)| other == digest && !alarmed.contains(id));
+        holders.count()
     };
-    let most = digests
+    let most_common = digests
         .iter()
         .map(|(_, digest)| digest)
-        .max_by_key(|digest| count(digest));
-    let (mut same, differ): (Vec<&(NodeId, _)>, Vec<_>) =
-        digests.iter().partition(|(_, digest)| Some(digest) == most);
-    same.retain(|(id, _)| !alarmed.contains(id));
-    let ids = |nodes: Vec<&(NodeId, Option<Hex>)>| nodes.into_iter().map(|(id, _)| *id).collect();
-    Agreed {
-        block,
-        nodes: ids(same),
-        differ: ids(differ),
+        .max_by_key(|digest| votes(digest));
+
+    let mut nodes = Vec::new();
+    let mut differ = Vec::new();
+    for (id, digest) in &digests {
+        if Some(digest) != most_common {
+            differ.push(*id);
+        } else if !alarmed.contains(id) {
+            nodes.push(*id);
+        }
     }
+    Agreed { block, nodes, differ }
 }
 
+/// Says in words which nodes agree, which have an alarm, and which weren't compared.
 fn sentence(agreed: &Agreed, all: &[NodeId], alarmed: &[NodeId]) -> String {
+    if all.len() == 1 {
+        return "There is one node only, so no other node checks its results.".to_owned();
+    }
+
     let Agreed { block, nodes, differ } = agreed;
     let same = named(nodes);
     let found = match (&nodes[..], &differ[..]) {
-        _ if all.len() == 1 => {
-            return "There is one node only, so no other node checks its results.".to_owned();
-        }
         ([_], []) if alarmed.is_empty() => {
             return format!(
                 "Only {same} could be queried, so there is nothing to compare its sealed results with."
@@ -216,6 +227,7 @@ fn sentence(agreed: &Agreed, all: &[NodeId], alarmed: &[NodeId]) -> String {
             named(differ)
         ),
     };
+
     let found = match alarmed {
         [] => found,
         [node] => format!("{found} Node {node} has an alarm, so its results can't be trusted."),
@@ -224,15 +236,16 @@ fn sentence(agreed: &Agreed, all: &[NodeId], alarmed: &[NodeId]) -> String {
             named(alarmed)
         ),
     };
-    let others: Vec<NodeId> = all
+
+    let uncompared: Vec<NodeId> = all
         .iter()
         .copied()
         .filter(|node| !agreed.includes(*node) && !alarmed.contains(node))
         .collect();
-    if others.is_empty() {
+    if uncompared.is_empty() {
         found
     } else {
-        format!("{found} Not compared: {}.", named(&others))
+        format!("{found} Not compared: {}.", named(&uncompared))
     }
 }
 
@@ -245,6 +258,7 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     {
         return Ok(value.clone().into());
     }
+
     let requested = Instant::now();
     let token = guard::node_token(&*request.backend);
     let nodes = cluster_nodes.current(&*request.backend);
