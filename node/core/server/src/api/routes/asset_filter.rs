@@ -186,7 +186,8 @@ fn conditions(json: &Json, budget: &mut Budget) -> Result<Vec<Condition>, String
         .collect()
 }
 
-/// Whether a value of the query (`a`) equals a value of the asset (`b`).
+/// Whether a value of the query (`json`) equals a value of the asset. A text also matches the number or
+/// boolean that it spells.
 fn equal(json: &Json, value: &Value) -> bool {
     match (json, value) {
         (Json::Null, Value::Null) => true,

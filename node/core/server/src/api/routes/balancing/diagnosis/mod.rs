@@ -77,7 +77,7 @@ async fn diagnose(
     let clock = period.clock(epoch_ms(request));
     let clock = clock.map_err(|error| request.params.invalid(error.field, error.expected))?;
 
-    // A diagnosis can take minutes, so it works on a copy and doesn't hold the ledger's lock.
+    // A diagnosis may take many seconds, so it works on a copy and doesn't hold the ledger's lock.
     let ledger = request.ledger().read_copy();
     let ppas = ledger.list_ppas(None);
     let time = Time {
