@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::body::{Body as HttpBody, HttpBody as _};
 use axum::http::HeaderMap;
-use axum::http::header::{CONTENT_ENCODING, EXPECT};
+use axum::http::header::{ACCEPT, CONTENT_ENCODING, EXPECT};
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -18,18 +18,30 @@ use super::error::ApiError;
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Bytes that are read and discarded after an oversized body. Most clients send everything before they read the response, and would
 /// see a connection reset instead of the error.
-const DISCARDED_BYTES: usize = 64 << 20;
+const MAX_DISCARDED_BYTES: usize = 64 << 20;
 /// The size in bytes above which a compressed body is decompressed off the async executor.
-const LARGE: usize = 16 << 10;
+const LARGE_BYTES: usize = 16 << 10;
+/// The length assumed for a body that announces none. Most such bodies are shorter.
+const ASSUMED_BYTES: u64 = 1 << 20;
 
-/// The announced length of a body, or an estimate that covers most bodies without one.
+/// The bytes to reserve for a body before it arrives, at most `limit`.
 pub(crate) fn announced(body: &HttpBody, limit: usize) -> usize {
-    let length = body.size_hint().upper().unwrap_or(1 << 20);
+    let length = body.size_hint().upper().unwrap_or(ASSUMED_BYTES);
     usize::try_from(length).map_or(limit, |length| length.min(limit))
 }
 
 /// The whole body, decompressed, of at most `limit` bytes.
 pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, ApiError> {
+    let is_gzip = is_gzip(headers)?;
+    let bytes = collect(body, limit, headers).await?;
+    if !is_gzip || bytes.is_empty() {
+        return Ok(bytes);
+    }
+    raft::block_in_place_if(bytes.len() > LARGE_BYTES, || decompress(&bytes, limit))
+}
+
+/// Whether the body is compressed. Any coding but a single gzip is an error.
+fn is_gzip(headers: &HeaderMap) -> Result<bool, ApiError> {
     let codings: Vec<_> = headers
         .get_all(CONTENT_ENCODING)
         .iter()
@@ -37,35 +49,27 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
         .map(|coding| coding.trim().to_ascii_lowercase())
         .filter(|coding| !matches!(coding.as_str(), "" | "identity"))
         .collect();
-    let is_gzip = match codings.as_slice() {
-        [] => false,
-        [gzip] if matches!(gzip.as_str(), "gzip" | "x-gzip") => true,
-        others => {
-            return Err(ApiError::ContentCoding(others.join(", ")));
-        }
-    };
-    let bytes = collect(body, limit, headers).await?;
-    if is_gzip && !bytes.is_empty() {
-        raft::block_in_place_if(bytes.len() > LARGE, || decompress(&bytes, limit))
-    } else {
-        Ok(bytes)
+
+    match codings.as_slice() {
+        [] => Ok(false),
+        [coding] if matches!(coding.as_str(), "gzip" | "x-gzip") => Ok(true),
+        unsupported => Err(ApiError::ContentCoding(unsupported.join(", "))),
     }
 }
 
 /// Decompresses a gzip body, stopping after `limit` bytes of output.
 fn decompress(bytes: &[u8], limit: usize) -> Result<Bytes, ApiError> {
+    // One more byte tells a body that exceeds the limit from one that just reaches it.
+    let mut decoder = MultiGzDecoder::new(bytes).take(limit as u64 + 1);
     let mut decompressed = Vec::new();
-    let most = limit as u64 + 1;
-    match MultiGzDecoder::new(bytes)
-        .take(most)
-        .read_to_end(&mut decompressed)
-    {
+    match decoder.read_to_end(&mut decompressed) {
         Err(error) => Err(ApiError::Gzip(error.to_string())),
         Ok(length) if length > limit => Err(ApiError::BodyTooLarge { limit }),
         Ok(_) => Ok(decompressed.into()),
     }
 }
 
+/// Receives the body as it was sent, if it has at most `limit` bytes.
 async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Result<Bytes, ApiError> {
     // A body that announces an excessive length is not buffered.
     if body.size_hint().lower() <= limit as u64 {
@@ -76,9 +80,10 @@ async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Resul
             _ => return Err(ApiError::BodyLost),
         }
     }
-    // A client that waits for `100 Continue` has sent nothing to discard.
+
+    // The body is too large. A client that waits for `100 Continue` has sent nothing to discard.
     if !headers.contains_key(EXPECT) {
-        let mut rest = Limited::new(body, DISCARDED_BYTES);
+        let mut rest = Limited::new(body, MAX_DISCARDED_BYTES);
         let discarding = async { while let Some(Ok(_)) = rest.frame().await {} };
         let _ = tokio::time::timeout(TIMEOUT, discarding).await;
     }
@@ -87,7 +92,7 @@ async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Resul
 
 /// Whether a request's `Accept` header names this media type; a wildcard doesn't.
 pub(crate) fn accepts(headers: &HeaderMap, media: &str) -> bool {
-    let values = headers.get_all(axum::http::header::ACCEPT).iter();
+    let values = headers.get_all(ACCEPT).iter();
     let mut words = values.flat_map(|value| value.to_str().unwrap_or_default().split([',', ';']));
     words.any(|word| word.trim().eq_ignore_ascii_case(media))
 }

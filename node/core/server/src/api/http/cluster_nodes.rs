@@ -16,6 +16,9 @@ use crate::backend::Backend;
 use crate::base::config::{Cluster, split_scheme};
 use crate::client::{ApiRequest, ApiResponse, Client};
 
+/// Each client here has one address, and this is its position.
+const ONLY_NODE: usize = 0;
+
 /// The nodes of the cluster file, as it was at the start, and the members that it has gained or moved since.
 #[derive(Debug)]
 pub(crate) struct ClusterNodes {
@@ -43,20 +46,24 @@ pub(crate) struct ClusterNode {
 impl ClusterNodes {
     /// How long another node may take to return its status; a healthy one nearby responds at once.
     const TIMEOUT: Duration = Duration::from_millis(700);
+    /// The longest such timeout. It equals the default election timeout with `network = "wan"`.
+    const MAX_TIMEOUT: Duration = Duration::from_millis(2500);
 
     pub(crate) fn new(cluster: &Cluster) -> ClusterNodes {
-        let hosts = cluster
-            .nodes
-            .iter()
-            .map(|node| host_name(split_scheme(&node.api).1).to_owned());
+        let hosts = cluster.nodes.iter().map(|node| {
+            let (_, authority) = split_scheme(&node.api);
+            host_name(authority).to_owned()
+        });
         let clients = cluster
             .nodes
             .iter()
             .map(|node| (node.id, Self::client(&node.api)));
+        let election_timeout = Duration::from_millis(cluster.timing.election_max_ms);
+
         ClusterNodes {
             clients: Mutex::new(clients.collect()),
             development_hosts: cluster.development.then(|| hosts.collect()),
-            timeout: Self::TIMEOUT.max(Duration::from_millis(cluster.timing.election_max_ms.min(2500))),
+            timeout: election_timeout.clamp(Self::TIMEOUT, Self::MAX_TIMEOUT),
             cache: tokio::sync::Mutex::new(None),
             dial_outs: tokio::sync::Mutex::new(None),
         }
@@ -70,16 +77,23 @@ impl ClusterNodes {
     pub(crate) fn current(&self, backend: &dyn Backend) -> Vec<ClusterNode> {
         let status = backend.status();
         let health = backend.health();
+
+        // Follow the members that have joined or moved since the start.
         let mut clients = self.clients.lock();
         for (id, api) in &health.joined_apis {
-            if clients.get(id).is_none_or(|client| client.address(0) != api) {
+            if clients
+                .get(id)
+                .is_none_or(|client| client.address(ONLY_NODE) != api)
+            {
                 clients.insert(*id, Self::client(api));
             }
         }
+
         let mut ids: Vec<NodeId> = clients.keys().copied().chain(status.voters).collect();
         ids.sort_unstable();
         ids.dedup();
         ids.retain(|id| *id == status.node || !health.registry.removed.contains(id));
+
         let node = |id| ClusterNode {
             id,
             client: clients.get(&id).cloned(),
@@ -92,10 +106,12 @@ impl ClusterNodes {
 impl ClusterNode {
     /// The address of its API; empty if that is unknown.
     pub(crate) fn api(&self) -> &str {
-        self.client.as_ref().map_or("", |client| client.address(0))
+        self.client
+            .as_ref()
+            .map_or("", |client| client.address(ONLY_NODE))
     }
 
-    /// The body of its successful response.
+    /// Sends a request to the node. Returns the body of a successful response, or else why there is none.
     pub(crate) async fn fetch(&self, request: &ApiRequest, token: Option<&str>) -> Result<Value, String> {
         let Some(client) = &self.client else {
             return Err("the responding node's cluster file lacks this voter".to_owned());
@@ -104,14 +120,15 @@ impl ClusterNode {
             return Err("it only dials out, so its API can't be reached from here".to_owned());
         }
 
-        match timeout(self.timeout, client.transmit(0, request, token)).await {
-            Err(_) => Err(format!("no response within {} ms", self.timeout.as_millis())),
-            Ok(Err(error)) => Err(error.to_string()),
-            Ok(Ok(Err(error))) => Err(error),
-            Ok(Ok(Ok(response))) => match ApiResponse::of(response, self.api()) {
-                response if response.is_ok() => Ok(response.body),
-                response => Err(format!("{} {}", response.status, response.code())),
-            },
+        let transmitted = timeout(self.timeout, client.transmit(ONLY_NODE, request, token))
+            .await
+            .map_err(|_| format!("no response within {} ms", self.timeout.as_millis()))?;
+        let raw_response = transmitted.map_err(|error| error.to_string())??;
+
+        let response = ApiResponse::of(raw_response, self.api());
+        if !response.is_ok() {
+            return Err(format!("{} {}", response.status, response.code()));
         }
+        Ok(response.body)
     }
 }

@@ -6,61 +6,81 @@ use axum::http::{HeaderMap, Method};
 
 use super::error::ApiError;
 
+/// A header's value. One that isn't text counts as present and empty.
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
+/// The checks of every write.
 pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
     if is_cross_origin(headers) {
         return Err(ApiError::ForeignPage);
     }
     if is_prefetch(headers) {
-        Err(ApiError::Prefetch)
-    } else {
-        Ok(())
+        return Err(ApiError::Prefetch);
     }
+    Ok(())
 }
 
-/// The further checks of a node that signs for its clients. `names` are the host names of its cluster file.
+/// The further checks of a node that signs for its clients. `own_names` are its cluster file's host names.
 ///
 /// Over plain HTTP, except to localhost, a browser sends no `Sec-Fetch-Site`, and with a GET no `Origin`. A foreign page can also
 /// hide its `Referer`, or point its own name at the node (DNS rebinding).
 pub(crate) fn may_write_unsigned(
     method: &Method,
     headers: &HeaderMap,
-    names: &[String],
+    own_names: &[String],
 ) -> Result<(), ApiError> {
-    let get = |name| header(headers, name);
-    let host = get("host").unwrap_or_default();
-    let is_own = |url: &str| {
-        let authority = url.split('/').nth(2).unwrap_or_default();
+    let host = header(headers, "host").unwrap_or_default();
+    let is_own_page = |url: &str| {
+        let name = host_name(authority_of(url).unwrap_or_default());
         // With HTTPS, the certificate vouches for the name.
-        url.starts_with("https://") || is_own_name(host_name(authority), names)
+        url.starts_with("https://") || is_own_name(name, own_names)
     };
-    let is_allowed = match (get("origin"), get("referer")) {
-        (Some(origin), _) => is_own(origin),
-        _ if get("sec-fetch-site").is_some() || !method.is_safe() => true,
-        (None, Some(page)) => page.split('/').nth(2) == Some(host) && is_own(page),
-        // Every browser has "Gecko" in its User-Agent. Programs that only claim to be Mozilla, such as PowerShell, don't.
-        (None, None) => {
-            // After DNS rebinding, a page can fake its User-Agent, but can't remove `Accept-Language`. Node.js sends that header too,
-            // but adds `Sec-Fetch-Mode`, which a page can't.
-            let may_be_rebound = get("accept-language").is_some()
-                && get("sec-fetch-mode").is_none()
-                && !is_own_name(host_name(host), names);
-            !may_be_rebound
-                && !get("user-agent").is_some_and(|agent| agent.contains("Gecko"))
-                && !get("accept").is_some_and(|types| types.starts_with("image/"))
-        }
+
+    let is_allowed = if let Some(origin) = header(headers, "origin") {
+        is_own_page(origin)
+    } else if headers.contains_key("sec-fetch-site") || !method.is_safe() {
+        // `may_write` has judged `Sec-Fetch-Site`, and a browser sends `Origin` with an unsafe method.
+        true
+    } else if let Some(page) = header(headers, "referer") {
+        authority_of(page) == Some(host) && is_own_page(page)
+    } else {
+        !may_be_browser(headers, host, own_names)
     };
-    is_allowed.then_some(()).ok_or(ApiError::ForeignPage)
+
+    if !is_allowed {
+        return Err(ApiError::ForeignPage);
+    }
+    Ok(())
+}
+
+/// Whether a request that names no page at all may still come from a browser.
+fn may_be_browser(headers: &HeaderMap, host: &str, own_names: &[String]) -> bool {
+    // After DNS rebinding, a page can fake its User-Agent, but can't remove `Accept-Language`. Node.js sends
+    // that header too, but adds `Sec-Fetch-Mode`, which a page can't.
+    let may_be_rebound = headers.contains_key("accept-language")
+        && !headers.contains_key("sec-fetch-mode")
+        && !is_own_name(host_name(host), own_names);
+
+    // Every browser has "Gecko" in its User-Agent. Programs that only claim to be Mozilla, such as
+    // PowerShell, don't.
+    let has_browser_agent = header(headers, "user-agent").is_some_and(|agent| agent.contains("Gecko"));
+    let loads_image = header(headers, "accept").is_some_and(|types| types.starts_with("image/"));
+
+    may_be_rebound || has_browser_agent || loads_image
+}
+
+/// The `host:port` of `scheme://host:port/path`.
+fn authority_of(url: &str) -> Option<&str> {
+    url.split('/').nth(2)
 }
 
 /// Whether this host name is safe from DNS rebinding.
-fn is_own_name(name: &str, names: &[String]) -> bool {
+fn is_own_name(name: &str, own_names: &[String]) -> bool {
     name.parse::<IpAddr>().is_ok()
         || name.rsplit('.').next() == Some("localhost")
-        || names.iter().any(|own| own.eq_ignore_ascii_case(name))
+        || own_names.iter().any(|own| own.eq_ignore_ascii_case(name))
 }
 
 /// The host of `host:port`, without the brackets of an IPv6 address.
@@ -76,14 +96,17 @@ pub(crate) fn host_name(authority: &str) -> &str {
 /// any visited page could settle at a node on the same machine. Only browsers report a request's origin (W3C Fetch Metadata,
 /// `Sec-Fetch-Site`; older ones RFC 6454, `Origin`).
 fn is_cross_origin(headers: &HeaderMap) -> bool {
-    match (header(headers, "sec-fetch-site"), header(headers, "origin")) {
-        (Some(site), _) => !matches!(site, "same-origin" | "none"),
-        (None, Some(origin)) => {
-            let host = origin.split_once("://").map(|(_, host)| host);
-            !host
-                .is_some_and(|host| header(headers, "host").is_some_and(|own| own.eq_ignore_ascii_case(host)))
-        }
-        (None, None) => false,
+    if let Some(site) = header(headers, "sec-fetch-site") {
+        // `none` means that the user made the request, for example by typing its URL.
+        return !matches!(site, "same-origin" | "none");
+    }
+    let Some(origin) = header(headers, "origin") else {
+        return false;
+    };
+
+    match (origin.split_once("://"), header(headers, "host")) {
+        (Some((_, origin_host)), Some(own_host)) => !own_host.eq_ignore_ascii_case(origin_host),
+        _ => true,
     }
 }
 
@@ -97,6 +120,6 @@ fn is_prefetch(headers: &HeaderMap) -> bool {
         .any(|purpose| {
             ["prefetch", "prerender", "preview"]
                 .iter()
-                .any(|guess| purpose.trim().eq_ignore_ascii_case(guess))
+                .any(|speculative| purpose.trim().eq_ignore_ascii_case(speculative))
         })
 }

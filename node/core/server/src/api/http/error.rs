@@ -10,22 +10,23 @@ use std::time::Duration;
 
 use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE, WWW_AUTHENTICATE};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
-use ledger::market::MarketRefusal;
-use ledger::{ContractId, ROOT, Refusal, Timestamp};
+use ledger::{ContractId, Refusal, Timestamp};
 use protocol::input::{InputError, query};
 pub(crate) use protocol::{ErrorBody, ErrorDetail};
 use serde_json::{Map, Value, json};
 
+use super::refusal::{refusal_data, refusal_message, refusal_status};
 use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
 use crate::community::RunError;
 use crate::keys::reader_token::TokenError;
 use crate::runtime::admin_command::AdminError;
 
+/// The shortest wait that a client is asked for, and the wait where no better one is known.
 const RETRY_AFTER_SECONDS: u64 = 1;
 
 /// The command that adopts rules 2.
-const ADOPT: &str = "gridseal rules adopt 2";
+const ADOPT_RULES_2: &str = "gridseal rules adopt 2";
 
 /// Why a request failed. `field` names a parameter, and `now` is the ledger's time of a refusal.
 #[derive(Debug, thiserror::Error)]
@@ -37,7 +38,7 @@ pub(crate) enum ApiError {
         name: String,
         hint: Option<&'static str>,
     },
-    #[error("{action} does not accept {method}; use {}", names(.allowed).join(" or "))]
+    #[error("{action} does not accept {method}; use {}", method_names(.allowed).join(" or "))]
     Method {
         action: &'static str,
         allowed: &'static [Method],
@@ -95,7 +96,7 @@ pub(crate) enum ApiError {
         refused: Box<ApiError>,
     },
     #[error(
-        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 5` (the minimum is `{ADOPT}`)"
+        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 5` (the minimum is `{ADOPT_RULES_2}`)"
     )]
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
@@ -194,6 +195,7 @@ impl ApiError {
         }
     }
 
+    /// The HTTP status and the error code.
     pub(crate) fn status(&self) -> (StatusCode, &'static str) {
         match self {
             ApiError::Input(error) => {
@@ -222,56 +224,15 @@ impl ApiError {
                 refusal: Refusal::DealFailed { .. },
                 ..
             } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
-            ApiError::Refused { refusal, .. } => (refused(refusal), refusal.code()),
+            ApiError::Refused { refusal, .. } => (refusal_status(refusal), refusal.code()),
             ApiError::RefusedRow { refused, .. } => refused.status(),
             ApiError::Conflict { code, .. } => (StatusCode::CONFLICT, code),
             ApiError::CannotBill(_) => (StatusCode::CONFLICT, "cannot_bill"),
             ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
             ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
-            ApiError::Denied(why) => match why {
-                Denial::NoToken => (StatusCode::UNAUTHORIZED, "token_missing"),
-                Denial::Token(TokenError::Expired) => (StatusCode::UNAUTHORIZED, "token_expired"),
-                Denial::Token(_) => (StatusCode::UNAUTHORIZED, "token_invalid"),
-                Denial::Unknown => (StatusCode::FORBIDDEN, "reader_unknown"),
-                Denial::Revoked => (StatusCode::FORBIDDEN, "reader_revoked"),
-                Denial::NoParty(_) | Denial::Moved(_) | Denial::OpenBook => {
-                    (StatusCode::FORBIDDEN, "missing_role")
-                }
-                Denial::Closed => (StatusCode::FORBIDDEN, "route_closed"),
-            },
-            ApiError::Admin(why) => match why {
-                AdminError::Repeated => (StatusCode::CONFLICT, "order_repeated"),
-                AdminError::NotLeader { .. } => (StatusCode::CONFLICT, "not_leader"),
-                AdminError::Impossible(_) => (StatusCode::CONFLICT, "impossible"),
-                AdminError::Unknown(_) => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
-                AdminError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
-            },
-            ApiError::Request(why) => match why {
-                RequestError::UnsignedRefused => (StatusCode::FORBIDDEN, "unsigned_refused"),
-                RequestError::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "action_too_large"),
-                RequestError::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
-                RequestError::RateLimited { .. } => (StatusCode::TOO_MANY_REQUESTS, "rate_limited"),
-                RequestError::LowResources { .. } => (StatusCode::INSUFFICIENT_STORAGE, "low_resources"),
-                RequestError::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
-                RequestError::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
-                RequestError::NoLeader | RequestError::Removed | RequestError::DiskHung => {
-                    (StatusCode::SERVICE_UNAVAILABLE, "no_leader")
-                }
-                RequestError::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
-                RequestError::Damaged { .. } => (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged"),
-                RequestError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
-                RequestError::ChangeRefused(why) => match why {
-                    ChangeRefusal::NoMajorityLeft { .. } => (StatusCode::CONFLICT, "no_majority_left"),
-                    ChangeRefusal::NodeExists { .. } => (StatusCode::CONFLICT, "node_exists"),
-                    ChangeRefusal::UnknownNode { .. } => (StatusCode::NOT_FOUND, "unknown_node"),
-                    ChangeRefusal::BadAddress { .. } => (StatusCode::CONFLICT, "bad_address"),
-                },
-                RequestError::MemberTooOld { .. } => (StatusCode::CONFLICT, "member_too_old"),
-                RequestError::MemberVersionUnknown { .. } => {
-                    (StatusCode::SERVICE_UNAVAILABLE, "member_version_unknown")
-                }
-                RequestError::Unknown => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
-            },
+            ApiError::Denied(denial) => denial_status(denial),
+            ApiError::Admin(error) => admin_status(error),
+            ApiError::Request(error) => request_status(error),
         }
     }
 
@@ -286,7 +247,7 @@ impl ApiError {
             }
             ApiError::NotFound { field, .. } | ApiError::Conflict { field, .. } => json!({ "field": field }),
             ApiError::NotAdopted => {
-                json!({ "needed": 2, "command": ADOPT })
+                json!({ "needed": 2, "command": ADOPT_RULES_2 })
             }
             ApiError::Refused { refusal, .. } => refusal_data(refusal),
             ApiError::RefusedRow { row, refused } => {
@@ -312,6 +273,7 @@ impl ApiError {
         data.as_object().cloned().unwrap_or_default()
     }
 
+    /// The ledger's time at a refusal.
     pub(crate) fn now(&self) -> Option<Timestamp> {
         match self {
             ApiError::Refused { now, .. } | ApiError::KeyReused { now } => *now,
@@ -321,21 +283,23 @@ impl ApiError {
     }
 
     pub(crate) fn detail(&self) -> ErrorDetail {
+        let (_, code) = self.status();
         ErrorDetail {
             retry_after: self.retry_after(),
-            ..ErrorDetail::new(self.status().1, self.to_string(), self.data())
+            ..ErrorDetail::new(code, self.to_string(), self.data())
         }
     }
 
     pub(crate) fn body(&self, now: Timestamp) -> ErrorBody {
+        let (_, code) = self.status();
         ErrorBody {
             error: self.detail(),
-            err: (self.status().1 == "already_sealed").then(|| "balance already sealed".to_owned()),
+            err: (code == "already_sealed").then(|| "balance already sealed".to_owned()),
             now: now.get(),
         }
     }
 
-    /// The seconds to wait after a 429.
+    /// The seconds to wait after a 429, rounded up.
     pub(crate) fn retry_after(&self) -> Option<u64> {
         let seconds = match self {
             ApiError::Request(
@@ -354,8 +318,10 @@ impl ApiError {
         if let Some(seconds) = self.retry_after() {
             return vec![(RETRY_AFTER, seconds.into())];
         }
+
+        let (status, _) = self.status();
         match self {
-            ApiError::Method { allowed, .. } => HeaderValue::try_from(names(allowed).join(", "))
+            ApiError::Method { allowed, .. } => HeaderValue::try_from(method_names(allowed).join(", "))
                 .map(|value| vec![(ALLOW, value)])
                 .unwrap_or_default(),
             ApiError::ContentCoding(_) => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
@@ -368,7 +334,7 @@ impl ApiError {
                 let challenge = HeaderValue::from_static(r#"Bearer error="invalid_token""#);
                 vec![(WWW_AUTHENTICATE, challenge)]
             }
-            _ if self.status().0 == StatusCode::SERVICE_UNAVAILABLE => {
+            _ if status == StatusCode::SERVICE_UNAVAILABLE => {
                 vec![(RETRY_AFTER, RETRY_AFTER_SECONDS.into())]
             }
             _ => Vec::new(),
@@ -376,7 +342,58 @@ impl ApiError {
     }
 }
 
-fn names(methods: &[Method]) -> Vec<&str> {
+fn denial_status(denial: &Denial) -> (StatusCode, &'static str) {
+    match denial {
+        Denial::NoToken => (StatusCode::UNAUTHORIZED, "token_missing"),
+        Denial::Token(TokenError::Expired) => (StatusCode::UNAUTHORIZED, "token_expired"),
+        Denial::Token(_) => (StatusCode::UNAUTHORIZED, "token_invalid"),
+        Denial::Unknown => (StatusCode::FORBIDDEN, "reader_unknown"),
+        Denial::Revoked => (StatusCode::FORBIDDEN, "reader_revoked"),
+        Denial::NoParty(_) | Denial::Moved(_) | Denial::OpenBook => (StatusCode::FORBIDDEN, "missing_role"),
+        Denial::Closed => (StatusCode::FORBIDDEN, "route_closed"),
+    }
+}
+
+fn admin_status(error: &AdminError) -> (StatusCode, &'static str) {
+    match error {
+        AdminError::Repeated => (StatusCode::CONFLICT, "order_repeated"),
+        AdminError::NotLeader { .. } => (StatusCode::CONFLICT, "not_leader"),
+        AdminError::Impossible(_) => (StatusCode::CONFLICT, "impossible"),
+        AdminError::Unknown(_) => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
+        AdminError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
+    }
+}
+
+fn request_status(error: &RequestError) -> (StatusCode, &'static str) {
+    match error {
+        RequestError::UnsignedRefused => (StatusCode::FORBIDDEN, "unsigned_refused"),
+        RequestError::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "action_too_large"),
+        RequestError::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
+        RequestError::RateLimited { .. } => (StatusCode::TOO_MANY_REQUESTS, "rate_limited"),
+        RequestError::LowResources { .. } => (StatusCode::INSUFFICIENT_STORAGE, "low_resources"),
+        RequestError::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
+        RequestError::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
+        RequestError::NoLeader | RequestError::Removed | RequestError::DiskHung => {
+            (StatusCode::SERVICE_UNAVAILABLE, "no_leader")
+        }
+        RequestError::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
+        RequestError::Damaged { .. } => (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged"),
+        RequestError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
+        RequestError::ChangeRefused(why) => match why {
+            ChangeRefusal::NoMajorityLeft { .. } => (StatusCode::CONFLICT, "no_majority_left"),
+            ChangeRefusal::NodeExists { .. } => (StatusCode::CONFLICT, "node_exists"),
+            ChangeRefusal::UnknownNode { .. } => (StatusCode::NOT_FOUND, "unknown_node"),
+            ChangeRefusal::BadAddress { .. } => (StatusCode::CONFLICT, "bad_address"),
+        },
+        RequestError::MemberTooOld { .. } => (StatusCode::CONFLICT, "member_too_old"),
+        RequestError::MemberVersionUnknown { .. } => {
+            (StatusCode::SERVICE_UNAVAILABLE, "member_version_unknown")
+        }
+        RequestError::Unknown => (StatusCode::GATEWAY_TIMEOUT, "outcome_unknown"),
+    }
+}
+
+fn method_names(methods: &[Method]) -> Vec<&str> {
     methods.iter().map(Method::as_str).collect()
 }
 
@@ -384,159 +401,5 @@ fn action_hint(hint: Option<&str>) -> String {
     match hint {
         Some(hint) => format!("did you mean /api/{}?", hint.replace('.', "/")),
         None => "/api/openapi.json lists all".to_owned(),
-    }
-}
-
-fn refusal_message(refusal: &Refusal) -> String {
-    match refusal {
-        Refusal::RootHasNoRule {}
-        | Refusal::RootIsNoMeter {}
-        | Refusal::RootIsNoParty {}
-        | Refusal::RootNotSealable {} => format!("{refusal}: `{}` balances all others", ROOT.as_str()),
-        Refusal::InBatch { item, refusal } => {
-            let hint = match **refusal {
-                Refusal::ContractExists { .. } => ", in the ledger or earlier in the batch",
-                _ => "",
-            };
-            format!(
-                "item [{item}]: {}{hint}; no item was applied",
-                refusal_message(refusal)
-            )
-        }
-        Refusal::UnknownSigner {} => {
-            format!(
-                "{refusal}; sign with another key, or ask an admin to give this one a role with `access.grant`"
-            )
-        }
-        _ => refusal.to_string(),
-    }
-}
-
-/// The HTTP status of a refusal: 404 for a missing object, 403 for a signer without permission, 409 for a conflict with the
-/// ledger's state.
-fn refused(refusal: &Refusal) -> StatusCode {
-    match refusal {
-        Refusal::UnknownAsset { .. }
-        | Refusal::UnknownContract { .. }
-        | Refusal::UnknownNode { .. }
-        | Refusal::UnknownRoster { .. }
-        | Refusal::UnknownGrant { .. }
-        | Refusal::UnknownKey {}
-        | Refusal::KeyWithoutLimits {}
-        | Refusal::UnknownPending { .. }
-        | Refusal::UnknownBlock { .. } => StatusCode::NOT_FOUND,
-        Refusal::Market { refusal } if refusal.code() == "unknown_market" => StatusCode::NOT_FOUND,
-        Refusal::NotAdmin {}
-        | Refusal::NotAuditor { .. }
-        | Refusal::UnknownSigner {}
-        | Refusal::MissingRole { .. }
-        | Refusal::NotAParty { .. }
-        | Refusal::NeedsBothSides { .. }
-        | Refusal::SignerRevoked {}
-        | Refusal::BadSignature {} => StatusCode::FORBIDDEN,
-        Refusal::InBatch { refusal, .. } if refused(refusal) == StatusCode::FORBIDDEN => {
-            StatusCode::FORBIDDEN
-        }
-        _ if refusal.retry_after_seconds().is_some() => StatusCode::TOO_MANY_REQUESTS,
-        _ => StatusCode::CONFLICT,
-    }
-}
-
-/// The parameter that a market's refusal is about.
-fn market_field(refusal: &MarketRefusal) -> Option<&str> {
-    match refusal {
-        MarketRefusal::UnknownMarket { .. } | MarketRefusal::AssetExists { .. } => Some("marketId"),
-        MarketRefusal::NotAdmitted { .. } | MarketRefusal::Suspended { .. } => Some("assetId"),
-        MarketRefusal::MarketClosed { .. }
-        | MarketRefusal::GateClosed { .. }
-        | MarketRefusal::BeyondHorizon { .. } => Some("epoch"),
-        MarketRefusal::StaleRevision { .. } => Some("revision"),
-        other => other.field(),
-    }
-}
-
-/// The fields that identify a refusal's subject.
-fn refusal_data(refusal: &Refusal) -> Value {
-    match refusal {
-        Refusal::MissingRole { role, scope } | Refusal::UnknownGrant { role, scope } => {
-            json!({ "role": role.as_str(), "scope": scope.to_string() })
-        }
-        Refusal::UnknownAsset { asset } | Refusal::SameParty { asset } | Refusal::NotAuditor { asset } => {
-            json!({ "assetId": asset })
-        }
-        Refusal::UnknownContract { contract }
-        | Refusal::ContractExists { contract }
-        | Refusal::NotAParty { contract }
-        | Refusal::TermsDiffer { contract }
-        | Refusal::ProposalLapsed { contract }
-        | Refusal::ContractTooLarge { contract }
-        | Refusal::ForeignId { contract, .. }
-        | Refusal::RepeatedContract { contract } => json!({ "contractId": contract }),
-        Refusal::NeedsBothSides { contract, other } => json!({ "contractId": contract, "assetId": other }),
-        Refusal::Market { refusal } => {
-            market_field(refusal).map_or(json!({}), |field| json!({ "field": field }))
-        }
-        Refusal::CoveredByTotals {
-            meter, first, last, ..
-        } => json!({ "meterId": meter, "first": first, "last": last }),
-        Refusal::CoveredByReadings { meter, epoch, .. } | Refusal::ReadingUnfinished { meter, epoch } => {
-            json!({ "meterId": meter, "epoch": epoch })
-        }
-        Refusal::UnknownRoster { roster } => json!({ "roster": roster }),
-        Refusal::RulesGoForward { rules } => json!({ "rules": rules }),
-        Refusal::RulesUnknownTo { rules, nodes } => json!({ "rules": rules, "nodes": nodes }),
-        Refusal::RulesTooOld { needed } => json!({ "needed": needed }),
-        Refusal::BeyondHorizon { epoch, last } => json!({ "epoch": epoch, "last": last }),
-        Refusal::OverBudget { used, needed, budget } | Refusal::AwaitingSeals { used, needed, budget } => {
-            json!({ "used": used, "needed": needed, "budget": budget })
-        }
-        Refusal::RuleCycle { asset, through } => json!({ "assetId": asset, "through": through }),
-        Refusal::ContractStatus { contract, status } => json!({ "contractId": contract, "status": status }),
-        Refusal::ContractChanged { contract, newest } => json!({ "contractId": contract, "newest": newest }),
-        Refusal::ContractEnded { contract, epoch } | Refusal::LaterChange { contract, epoch } => {
-            json!({ "contractId": contract, "epoch": epoch })
-        }
-        Refusal::ForeignContract { contract, asset } => json!({ "contractId": contract, "assetId": asset }),
-        Refusal::OutOfRange { figure } => json!({ "figure": figure }),
-        Refusal::NothingToSeal { asset, epoch }
-        | Refusal::NotSealed { asset, epoch }
-        | Refusal::NothingLate { asset, epoch } => json!({ "assetId": asset, "epoch": epoch }),
-        Refusal::AlreadySealed { seal, digest } => json!({
-            "assetId": seal.asset, "epoch": seal.epoch,
-            "seal": { "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version, "digest": digest },
-        }),
-        Refusal::DownstreamOpen { asset, epoch, assets } => {
-            json!({ "assetId": asset, "epoch": epoch, "assets": assets })
-        }
-        Refusal::ApprovalMissing {
-            asset,
-            epoch,
-            have,
-            want,
-        } => {
-            json!({ "assetId": asset, "epoch": epoch, "have": have, "want": want })
-        }
-        Refusal::MetadataTooLarge { bytes } => json!({ "bytes": bytes, "limit": 4096 }),
-        Refusal::AuditRuleUnsatisfiable { approvals, auditors } => {
-            json!({ "field": "approvals", "approvals": approvals, "auditors": auditors })
-        }
-        Refusal::UnknownNode { node } | Refusal::KeyRevoked { node } => json!({ "node": node }),
-        Refusal::Expired { not_after, .. } | Refusal::NotAfterTooFar { not_after, .. } => {
-            json!({ "not_after": not_after })
-        }
-        Refusal::InBatch { item, refusal } => {
-            let mut data = refusal_data(refusal);
-            data["field"] = json!(match &**refusal {
-                Refusal::RuleCycle { .. } | Refusal::RootHasNoRule {} => format!("[{item}].balancerule"),
-                Refusal::ContractExists { .. } => format!("[{item}].contractId"),
-                Refusal::SameParty { .. } => format!("[{item}].partnerId"),
-                Refusal::OutOfRange { figure } => format!("[{item}].{figure}"),
-                Refusal::Market { refusal } =>
-                    market_field(refusal).map_or(format!("[{item}]"), |field| format!("[{item}].{field}")),
-                _ => format!("[{item}]"),
-            });
-            data
-        }
-        _ => json!({}),
     }
 }

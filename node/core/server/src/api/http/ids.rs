@@ -6,6 +6,7 @@
 use ledger::{Action, AssetId, Ledger, Settlement};
 use protocol::input::ids::{Kind, each_id, normalized};
 
+use super::batch_errors::in_batch;
 use super::error::ApiError;
 use super::json::Json;
 use super::params::Params;
@@ -22,9 +23,16 @@ fn exists(ledger: &Ledger, kind: Kind, id: &str) -> bool {
 
 /// The replacement for an id that the ledger doesn't have in the form in which it was sent.
 fn replacement(ledger: &Ledger, kind: Kind, id: &str) -> Option<String> {
-    let normalized = normalized(id).filter(|_| !exists(ledger, kind, id))?;
+    let normalized = normalized(id)?;
+    if exists(ledger, kind, id) {
+        return None;
+    }
+
     // A search text may be a regular expression, so it is replaced only by the id of an existing asset.
-    (kind != Kind::Search || exists(ledger, kind, &normalized)).then_some(normalized)
+    if kind == Kind::Search && !exists(ledger, kind, &normalized) {
+        return None;
+    }
+    Some(normalized)
 }
 
 /// Normalizes every id in a request's parameters and in the items of its batch.
@@ -34,11 +42,14 @@ pub(crate) async fn normalize_params(
     batch: &mut [Params],
     access: Access,
 ) -> Result<(), ApiError> {
-    let mut any = false;
-    each_id(params, batch, &mut |_, id| any |= normalized(id).is_some());
-    if !any {
+    let mut has_unnormalized = false;
+    each_id(params, batch, &mut |_, id| {
+        has_unnormalized |= normalized(id).is_some();
+    });
+    if !has_unnormalized {
         return Ok(());
     }
+
     // The id may have been created through another node. A read has passed the barrier already.
     if access == Access::Write {
         backend.barrier().await?;
@@ -56,55 +67,62 @@ pub(crate) async fn normalize_params(
 fn first_unnormalized(
     action: &Action,
     item: Option<usize>,
-    has: &dyn Fn(Kind, &str) -> bool,
+    is_existing: &dyn Fn(Kind, &str) -> bool,
 ) -> Option<ApiError> {
-    let check = |kind: Kind, id: &str, field: &dyn Fn() -> String| {
-        let normalized = normalized(id).filter(|_| !has(kind, id))?;
-        Some(ApiError::invalid(
-            field(),
-            Json::Text(id.to_owned()).excerpt(),
-            format!(
-                "{normalized:?}: new ids must be in Unicode NFC, without leading or trailing spaces or invisible characters"
-            ),
-        ))
+    // A field's path is built only for an error, because a batch may have thousands of ids.
+    let check = |kind: Kind, id: &str, path: &dyn Fn() -> String| {
+        let normalized = normalized(id)?;
+        if is_existing(kind, id) {
+            return None;
+        }
+        Some(unnormalized_error(path(), id, &normalized))
     };
-    let name = |field: &str| item.map_or_else(|| field.to_owned(), |item| format!("[{item}].{field}"));
-    let asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| name(field));
+    let path = |field: &str| item.map_or_else(|| field.to_owned(), |item| in_batch(item, field));
+    let check_asset = |id: &AssetId, field: &str| check(Kind::Asset, id.as_str(), &|| path(field));
+
     match action {
         Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
             let mut items = action.items().enumerate();
-            items.find_map(|(position, item)| first_unnormalized(&item, Some(position), has))
+            items.find_map(|(position, item)| first_unnormalized(&item, Some(position), is_existing))
         }
         Action::UpsertAsset { asset: id, rule, .. } | Action::UpsertAssetFrom { asset: id, rule, .. } => {
-            asset(id, "assetId")
-                .or_else(|| asset(rule.as_ref()?.from.as_ref()?, "balancerule.from"))
-                .or_else(|| asset(rule.as_ref()?.to.as_ref()?, "balancerule.to"))
+            check_asset(id, "assetId")
+                .or_else(|| check_asset(rule.as_ref()?.from.as_ref()?, "balancerule.from"))
+                .or_else(|| check_asset(rule.as_ref()?.to.as_ref()?, "balancerule.to"))
         }
         Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
-            check(Kind::Contract, terms.id.as_str(), &|| name("contractId"))
-                .or_else(|| asset(&terms.asset, "assetId"))
-                .or_else(|| asset(&terms.partner, "partnerId"))
+            check(Kind::Contract, terms.id.as_str(), &|| path("contractId"))
+                .or_else(|| check_asset(&terms.asset, "assetId"))
+                .or_else(|| check_asset(&terms.partner, "partnerId"))
         }
         Action::Settle { settlements }
         | Action::SetTotals { totals: settlements }
         | Action::SetMarkedTotals {
             totals: settlements, ..
         } => settlements.iter().enumerate().find_map(|(row, settlement)| {
-            let field = || format!("[{row}].meterId");
-            check(Kind::Asset, settlement.meter.as_str(), &field)
+            check(Kind::Asset, settlement.meter.as_str(), &|| {
+                in_batch(row, "meterId")
+            })
         }),
         Action::ReplaceContract { replacement } => {
-            check(Kind::Contract, replacement.new_id.as_str(), &|| name("newId"))
+            check(Kind::Contract, replacement.new_id.as_str(), &|| path("newId"))
         }
-        Action::Grant { grant } => check(Kind::Asset, &grant.scope.to_string(), &|| name("scope")),
-        Action::OpenMarket { market, .. } => asset(market, "marketId"),
-        Action::UpdateReading { meter, .. } => asset(meter, "meterId"),
-        Action::AddRoster { meters } => meters.iter().enumerate().find_map(|(place, meter)| {
-            let field = || format!("meters[{place}]");
-            check(Kind::Asset, meter.as_str(), &field)
-        }),
+        Action::Grant { grant } => check(Kind::Asset, &grant.scope.to_string(), &|| path("scope")),
+        Action::OpenMarket { market, .. } => check_asset(market, "marketId"),
+        Action::UpdateReading { meter, .. } => check_asset(meter, "meterId"),
+        Action::AddRoster { meters } => meters
+            .iter()
+            .enumerate()
+            .find_map(|(place, meter)| check(Kind::Asset, meter.as_str(), &|| format!("meters[{place}]"))),
         _ => None,
     }
+}
+
+fn unnormalized_error(field: String, id: &str, normalized: &str) -> ApiError {
+    let expected = format!(
+        "{normalized:?}: new ids must be in Unicode NFC, without leading or trailing spaces or invisible characters"
+    );
+    ApiError::invalid(field, Json::Text(id.to_owned()).excerpt(), expected)
 }
 
 /// Refuses an action that can't be rewritten and would create an id that is not normalized.
@@ -113,6 +131,7 @@ pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), 
     if first_unnormalized(action, None, &|_, _| false).is_none() {
         return Ok(());
     }
+
     // The id may have been created through another node.
     backend.barrier().await?;
     let ledger = backend.query();
@@ -130,6 +149,8 @@ pub(crate) async fn normalize_meters(
     {
         return Ok(());
     }
+
+    // The meter may have been created through another node.
     backend.barrier().await?;
     let ledger = backend.query();
     for settlement in settlements {

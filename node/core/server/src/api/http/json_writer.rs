@@ -25,29 +25,35 @@ pub(crate) struct Chunk {
 /// A streamed response. An error ends it.
 pub(crate) type Chunks = BoxStream<'static, Result<Chunk, ApiError>>;
 
+/// Writes a whole response.
 pub(crate) type Write = Box<dyn FnOnce(JsonWriter) -> BoxFuture<'static, Result<(), ApiError>> + Send>;
 
 /// The chunks that `write` produces. It runs only while they are polled.
 pub(crate) fn chunks(write: Write) -> Chunks {
-    let (chunks, written) = mpsc::channel(0);
+    let (sender, written) = mpsc::channel(0);
     let writing = write(JsonWriter {
         text: Vec::new(),
-        before: b'[',
-        chunks,
+        // As at the start of a list, the first value needs no comma.
+        last_sent_byte: b'[',
+        chunks: sender,
         next: None,
     });
-    let end = writing
+
+    // The writer is no task of its own. It is merged into the stream, to which it adds only its error.
+    let failure = writing
         .into_stream()
-        .filter_map(|end| std::future::ready(end.err().map(Err)));
-    stream::select(written.map(Ok), end).boxed()
+        .filter_map(|result| std::future::ready(result.err().map(Err)));
+    stream::select(written.map(Ok), failure).boxed()
 }
 
 #[derive(Debug)]
 pub(crate) struct JsonWriter {
+    /// What is written and not yet sent.
     text: Vec<u8>,
-    /// The last byte written before `text`.
-    before: u8,
+    /// Decides on the next comma while `text` is empty.
+    last_sent_byte: u8,
     chunks: mpsc::Sender<Chunk>,
+    /// The offset of the list's next page, once a page is selected that isn't the last.
     next: Option<usize>,
 }
 
@@ -58,8 +64,12 @@ impl JsonWriter {
         debug_assert!(written.is_ok(), "{written:?}");
     }
 
+    /// Writes a comma, unless a list, an object or the value of a member begins here.
     fn separate(&mut self) {
-        if !matches!(self.text.last().unwrap_or(&self.before), b'[' | b'{' | b':') {
+        if !matches!(
+            self.text.last().unwrap_or(&self.last_sent_byte),
+            b'[' | b'{' | b':'
+        ) {
             self.text.push(b',');
         }
     }
@@ -104,7 +114,7 @@ impl JsonWriter {
     }
 
     async fn flush(&mut self) {
-        self.before = self.text.last().copied().unwrap_or(self.before);
+        self.last_sent_byte = self.text.last().copied().unwrap_or(self.last_sent_byte);
         let chunk = Chunk {
             text: std::mem::replace(&mut self.text, Vec::with_capacity(CHUNK_BYTES)).into(),
             next: self.next,
@@ -134,8 +144,8 @@ impl JsonWriter {
     ) -> Result<(), ApiError> {
         let visible = self.select_page(page, len);
         self.begin(b'[');
-        for place in visible {
-            item(&mut self, place);
+        for index in visible {
+            item(&mut self, index);
             self.flush_if_full().await?;
         }
         self.end(b']');

@@ -11,17 +11,19 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::backend::RequestError;
 
-/// The unit of accounting, in bytes.
-const UNIT: usize = 1 << 10;
+/// The memory that one permit of the semaphore stands for.
+const UNIT_BYTES: usize = 1 << 10;
 /// Reservations below this many bytes aren't counted.
-const SMALL: usize = 64 << 10;
+const MIN_COUNTED_BYTES: usize = 64 << 10;
+/// The units of a budget too large to count in a `u32`: the most that a semaphore takes on every platform.
+const FALLBACK_UNITS: u32 = u32::MAX >> 3;
 /// The maximum wait for memory. Shorter than clients' timeouts, so that they learn when to retry.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryBudget {
-    shares: Arc<Semaphore>,
-    all: u32,
+    free_units: Arc<Semaphore>,
+    total_units: u32,
 }
 
 /// A part of the budget, released on drop.
@@ -30,21 +32,23 @@ pub(crate) struct Permit(#[expect(dead_code, reason = "it is held")] Option<Owne
 
 impl MemoryBudget {
     pub(crate) fn new(bytes: usize) -> MemoryBudget {
-        let all = u32::try_from(bytes / UNIT).unwrap_or(u32::MAX >> 3).max(1);
+        let total_units = u32::try_from(bytes / UNIT_BYTES).unwrap_or(FALLBACK_UNITS).max(1);
         MemoryBudget {
-            shares: Arc::new(Semaphore::new(all as usize)),
-            all,
+            free_units: Arc::new(Semaphore::new(total_units as usize)),
+            total_units,
         }
     }
 
     /// Waits until `bytes` are available. A request for more than the whole budget gets all of it.
     pub(crate) async fn acquire(&self, bytes: usize) -> Permit {
-        if bytes < SMALL {
+        if bytes < MIN_COUNTED_BYTES {
             return Permit::default();
         }
-        let shares = u32::try_from(bytes / UNIT).map_or(self.all, |shares| shares.min(self.all));
+
+        let units =
+            u32::try_from(bytes / UNIT_BYTES).map_or(self.total_units, |units| units.min(self.total_units));
         // Acquiring can't fail, because the semaphore is never closed.
-        Permit(Arc::clone(&self.shares).acquire_many_owned(shares).await.ok())
+        Permit(Arc::clone(&self.free_units).acquire_many_owned(units).await.ok())
     }
 
     /// Like [`Self::acquire`], but fails with `Busy` after [`TIMEOUT`].
@@ -67,7 +71,7 @@ mod tests {
             .await
             .expect_err("no room for all");
         assert_eq!(more, RequestError::Busy { retry_after: TIMEOUT });
-        let small = budget.acquire_timeout(SMALL - 1).await;
+        let small = budget.acquire_timeout(MIN_COUNTED_BYTES - 1).await;
         let other = budget.acquire_timeout(1 << 19).await;
         assert!(small.is_ok() && other.is_ok());
         let waiting = {

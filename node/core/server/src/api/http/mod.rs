@@ -1,6 +1,7 @@
 //! HTTP plumbing shared by all routes: parsing requests, writing responses, errors and limits.
 
 mod action_name;
+mod admission;
 pub(crate) mod batch_errors;
 pub(crate) mod body;
 pub(crate) mod cluster_nodes;
@@ -10,6 +11,7 @@ pub(crate) mod ids;
 pub(crate) mod json_writer;
 pub(crate) mod memory_budget;
 pub(crate) mod paging;
+mod refusal;
 pub(crate) mod request;
 pub(crate) mod request_log;
 pub(crate) mod response;

@@ -32,12 +32,14 @@ impl Page {
         Page::within(params, usize::MAX, usize::MAX)
     }
 
-    /// The requested page: `usual` items by default, and at most `most`.
-    pub(crate) fn within(params: &Params, usual: usize, most: usize) -> Result<Page, ApiError> {
+    /// The requested page: `default_limit` items by default, and at most `max_limit`.
+    pub(crate) fn within(params: &Params, default_limit: usize, max_limit: usize) -> Result<Page, ApiError> {
         let offset = params.optional("offset", whole(0, i64::MAX))?.unwrap_or(0);
         Ok(Page {
             offset: usize::try_from(offset).unwrap_or(usize::MAX),
-            limit: params.optional("limit", page(most))?.unwrap_or(usual),
+            limit: params
+                .optional("limit", page(max_limit))?
+                .unwrap_or(default_limit),
         })
     }
 
@@ -51,7 +53,8 @@ impl Page {
     pub(crate) fn take<T>(self, items: impl Iterator<Item = T>) -> (Vec<T>, Option<usize>) {
         let mut items = items.skip(self.offset);
         let page = items.by_ref().take(self.limit).collect();
-        (page, items.next().map(|_| self.offset.saturating_add(self.limit)))
+        let has_more = items.next().is_some();
+        (page, has_more.then_some(self.offset.saturating_add(self.limit)))
     }
 
     pub(crate) fn offset_and_limit(self) -> (usize, usize) {

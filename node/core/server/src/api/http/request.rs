@@ -11,15 +11,16 @@ pub(crate) use protocol::actions::ToAction;
 use protocol::input::Input;
 use protocol::input::nonce::part_nonce;
 
+pub(crate) use super::admission::admit;
 use super::cluster_nodes::ClusterNodes;
 use super::error::ApiError;
 use super::json::Json;
 use super::memory_budget::Permit;
 use super::spec::{Access, Body, Param};
-use super::state::{AppState, Limits};
-use super::{batch_errors, body, epochs, ids, query};
+use super::state::AppState;
+use super::{body, query};
 use crate::api::reader::Reader;
-use crate::backend::{Backend, Receipt, RequestError};
+use crate::backend::{Backend, Receipt};
 
 /// The header that makes an unsigned request exactly-once.
 pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
@@ -33,6 +34,7 @@ pub(crate) struct ApiRequest {
     pub(crate) cluster_nodes: Arc<ClusterNodes>,
     /// The reader whose rights decide what the response shows.
     pub(crate) reader: Reader,
+    /// The memory of `input`.
     _permit: Permit,
 }
 
@@ -56,24 +58,32 @@ impl ApiRequest {
         let (parts, body) = request.into_parts();
         let mut fields = query::parse(parts.uri.query().unwrap_or_default())?;
         let consistency = Consistency::take(&mut fields)?;
-        let arriving = state
-            .budget
-            .acquire_timeout(body::announced(&body, limits.body_bytes))
-            .await?;
+
+        // The parsed size is known only once the body is decompressed. The first permit is released before
+        // the second is requested, so that requests don't wait for each other's memory.
+        let announced_bytes = body::announced(&body, limits.body_bytes);
+        let receiving_permit = state.budget.acquire_timeout(announced_bytes).await?;
         let body = body::read(body, limits.body_bytes, &parts.headers).await?;
-        drop(arriving);
-        let permit = state
-            .budget
-            .acquire_timeout(body.len() * PARSED_SIZE_FACTOR)
-            .await?;
+        drop(receiving_permit);
+        let parsed_bytes = body.len() * PARSED_SIZE_FACTOR;
+        let permit = state.budget.acquire_timeout(parsed_bytes).await?;
+
         let content_type = parts
             .headers
             .get(CONTENT_TYPE)
             .map(|value| value.to_str().unwrap_or("unreadable"));
-        let key = parts.headers.get(IDEMPOTENCY_KEY).map(|value| value.as_bytes());
+        let idempotency_key = parts.headers.get(IDEMPOTENCY_KEY).map(|value| value.as_bytes());
         let request = ApiRequest {
             backend: Arc::clone(&state.backend),
-            input: Input::parse(content_type, key, fields, body, declared, kind, limits)?,
+            input: Input::parse(
+                content_type,
+                idempotency_key,
+                fields,
+                body,
+                declared,
+                kind,
+                limits,
+            )?,
             cluster_nodes: Arc::clone(&state.cluster_nodes),
             reader: if state.backend.is_private() {
                 Reader::Anonymous
@@ -91,10 +101,11 @@ impl ApiRequest {
         access: Access,
         consistency: Consistency,
     ) -> Result<(), ApiError> {
-        let reads = matches!(access, Access::Read | Access::ReadSealed);
-        if reads && consistency == Consistency::Linearizable {
+        let is_read = matches!(access, Access::Read | Access::ReadSealed);
+        if is_read && consistency == Consistency::Linearizable {
             self.backend.query_barrier().await?;
         }
+
         if access == Access::ReadSealed
             && let Some(reason) = self.backend.status().alarms.into_iter().next()
         {
@@ -121,7 +132,8 @@ impl ApiRequest {
 
     async fn submit_as(&self, action: Action, nonce: Option<Nonce>) -> Result<Receipt, ApiError> {
         admit(&*self.backend, self.limits, &action).await?;
-        accepted(self.backend.submit(action, nonce).await?).map_err(ApiError::for_idempotency_key)
+        let receipt = self.backend.submit(action, nonce).await?;
+        accepted(receipt).map_err(ApiError::for_idempotency_key)
     }
 
     /// Locks the ledger for a short read of one epoch, loading the epoch from the archive if necessary.
@@ -135,69 +147,20 @@ impl ApiRequest {
     }
 }
 
-/// Refuses an action that the ledger would accept but that is certainly a mistake.
-pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action) -> Result<(), ApiError> {
-    epochs::check(limits.epoch_ms, action)?;
-    check_rules(backend, action).await?;
-    check_adoption(backend, action).await?;
-    ids::check(backend, action).await
-}
-
-/// Refuses to adopt rules 3 or later and names the voters that lack support for them. The ledger itself would only answer `out_of_range`.
-async fn check_adoption(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
-    let Action::AdoptRules {
-        rules: rules @ 3..=ledger::state::rules_version::NEWEST,
-    } = *action
-    else {
-        return Ok(());
-    };
-    backend.barrier().await?;
-    let ledger = backend.query();
-    let nodes = ledger.unaware_of(rules);
-    if nodes.is_empty() || ledger.rules() >= rules {
-        Ok(())
-    } else {
-        Err(ledger::Refusal::RulesUnknownTo { rules, nodes }.into())
-    }
-}
-
-/// Refuses an action that requires rules that aren't in force.
-async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
-    let check = || {
-        let ledger = backend.query();
-        if action.ranks_last() && !ledger.has_safeguards() {
-            Err(ledger::Refusal::RulesTooOld { needed: 3 })
-        } else {
-            ledger.check_rules(action)
-        }
-    };
-    if check().is_err() {
-        // This node may not have applied their adoption yet.
-        backend.barrier().await?;
-        if !backend.glance().begun {
-            // The first leader has yet to write the entry that names the rules.
-            return Err(RequestError::NoLeader.into());
-        }
-        check().map_err(|refusal| match refusal {
-            ledger::Refusal::RulesTooOld { needed: 2 } => batch_errors::not_adopted(backend, action),
-            refusal => refusal.into(),
-        })?;
-    }
-    Ok(())
-}
-
 /// [`ApiRequest::ledger_at`] for a streamed response.
 pub(crate) async fn ledger_at(
     backend: &dyn Backend,
     epoch: Epoch,
 ) -> Result<RwLockReadGuard<'_, Ledger>, ApiError> {
     loop {
+        // The block releases the ledger's lock before the epoch is loaded.
         {
             let ledger = backend.query();
             if ledger.uncached_files(epoch).is_none() {
                 return Ok(ledger);
             }
         }
+
         // Another request may evict the epoch before the next check. That request then makes progress, so this is no livelock.
         backend.readable(epoch).await?;
     }
@@ -231,6 +194,7 @@ pub(crate) enum Consistency {
 }
 
 impl Consistency {
+    /// Removes the parameter `consistency`, which every route takes without declaring it.
     fn take(fields: &mut BTreeMap<String, Json>) -> Result<Self, ApiError> {
         match fields.remove("consistency") {
             None => Ok(Consistency::Linearizable),

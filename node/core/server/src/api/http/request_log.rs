@@ -18,13 +18,15 @@ const HEADER: HeaderName = HeaderName::from_static("x-request-id");
 const MAX_ID_BYTES: usize = 64;
 
 tokio::task_local! {
-    static NOTED: Noted;
+    static NOTES: Notes;
 }
 
 /// What a handler adds to its request's log line.
 #[derive(Default)]
-struct Noted {
+struct Notes {
+    /// The newest log entry that holds the request.
     index: Cell<Option<u64>>,
+    /// The name of the action in the request's envelope.
     envelope: Cell<Option<&'static str>>,
 }
 
@@ -48,11 +50,9 @@ impl RequestIds {
         if let Some(own) = headers.get(HEADER).filter(|own| is_plain(own.as_bytes())) {
             return own.clone();
         }
-        let id = format!(
-            "{}-{}",
-            self.prefix,
-            self.count.fetch_add(1, Ordering::Relaxed) + 1
-        );
+
+        let number = self.count.fetch_add(1, Ordering::Relaxed) + 1;
+        let id = format!("{}-{number}", self.prefix);
         // Digits, letters and hyphens are always a valid value.
         HeaderValue::try_from(id).unwrap_or(HeaderValue::from_static("0"))
     }
@@ -76,27 +76,31 @@ pub(crate) async fn run(
         let started = Instant::now();
         let logged = async {
             let response = handler.await;
+
             let status = response.status().as_u16();
-            let index = NOTED.with(|noted| noted.index.get());
-            let envelope = NOTED
-                .with(|noted| noted.envelope.get())
+            let index = NOTES.with(|notes| notes.index.get());
+            let envelope = NOTES
+                .with(|notes| notes.envelope.get())
                 .map(tracing::field::display);
             let took_ms = started.elapsed().as_micros() as f64 / 1e3;
             tracing::debug!(%action, envelope, status, took_ms, index, "answered");
             response
         };
-        NOTED.scope(Noted::default(), logged).instrument(span).await
+        NOTES.scope(Notes::default(), logged).instrument(span).await
     };
+
     response.headers_mut().insert(HEADER, id);
     response
 }
 
 /// Records a log entry that holds the current request. Of several, the last is logged.
+///
+/// Like [`note_envelope`], it does nothing unless the request is being logged.
 pub(crate) fn note_index(index: u64) {
-    let _ = NOTED.try_with(|noted| noted.index.set(noted.index.get().max(Some(index))));
+    let _ = NOTES.try_with(|notes| notes.index.set(notes.index.get().max(Some(index))));
 }
 
 /// Records the kind of action in the current request's envelope.
 pub(crate) fn note_envelope(action: &Action) {
-    let _ = NOTED.try_with(|noted| noted.envelope.set(Some(action_name::of(action))));
+    let _ = NOTES.try_with(|notes| notes.envelope.set(Some(action_name::of(action))));
 }

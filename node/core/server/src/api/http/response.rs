@@ -23,7 +23,7 @@ use super::paging::NEXT;
 pub(crate) const NOW: HeaderName = HeaderName::from_static("gridseal-now");
 
 /// Estimated bytes per row of a streamed response: a statement, an asset or a peer.
-const ROW: usize = 100;
+const ROW_BYTES: usize = 100;
 
 /// A successful response.
 pub(crate) struct ApiResponse {
@@ -34,20 +34,29 @@ pub(crate) struct ApiResponse {
     next: Option<usize>,
 }
 
+/// A response's body. `memory_bytes` is what it takes from the [`MemoryBudget`] until it is sent.
 enum Content {
     Value(Value),
     Streamed {
-        bytes: usize,
+        memory_bytes: usize,
         write: Write,
     },
     Document {
         media: &'static str,
-        bytes: usize,
+        memory_bytes: usize,
         make: BoxFuture<'static, Result<String, ApiError>>,
     },
 }
 
 impl ApiResponse {
+    fn new(body: Content) -> ApiResponse {
+        ApiResponse {
+            body,
+            now: None,
+            next: None,
+        }
+    }
+
     /// A short response. It passes through a [`Value`], which sorts the fields by name.
     pub(crate) fn json(body: impl Serialize) -> ApiResponse {
         serde_json::json!(body).into()
@@ -65,30 +74,23 @@ impl ApiResponse {
     where
         F: Future<Output = Result<(), ApiError>> + Send + 'static,
     {
-        let body = Content::Streamed {
-            bytes: rows.saturating_mul(ROW),
+        ApiResponse::new(Content::Streamed {
+            memory_bytes: rows.saturating_mul(ROW_BYTES),
             write: Box::new(|out| write(out).boxed()),
-        };
-        ApiResponse {
-            body,
-            now: None,
-            next: None,
-        }
+        })
     }
 
-    /// A response of any media type that is made in one piece, once `bytes` of memory are available.
+    /// A response of any media type that is made in one piece, once `memory_bytes` are available.
     pub(crate) fn document(
         media: &'static str,
-        bytes: usize,
+        memory_bytes: usize,
         make: impl Future<Output = Result<String, ApiError>> + Send + 'static,
     ) -> ApiResponse {
-        let make = make.boxed();
-        let body = Content::Document { media, bytes, make };
-        ApiResponse {
-            body,
-            now: None,
-            next: None,
-        }
+        ApiResponse::new(Content::Document {
+            media,
+            memory_bytes,
+            make: make.boxed(),
+        })
     }
 
     pub(crate) fn at(self, now: Option<Timestamp>) -> ApiResponse {
@@ -99,73 +101,81 @@ impl ApiResponse {
         ApiResponse { next, ..self }
     }
 
-    /// Builds the HTTP response once its first chunks exist. For a write that is already `done`, it waits for memory without a
-    /// timeout.
+    /// Builds the HTTP response once its first chunks exist.
+    ///
+    /// A write that `has_taken_effect` waits for memory without a timeout, because the error `busy` would
+    /// tell its client that it had none.
     pub(crate) async fn respond(
         self,
         budget: &MemoryBudget,
-        done: bool,
-        now: impl Fn() -> Timestamp,
+        has_taken_effect: bool,
+        ledger_time: impl Fn() -> Timestamp,
     ) -> Result<Response, ApiError> {
-        let now = || self.now.unwrap_or_else(&now);
-        let (bytes, write) = match self.body {
-            Content::Value(body) => {
-                let mut response = json(StatusCode::OK, body, now());
-                response
-                    .headers_mut()
-                    .extend(self.next.map(|next| (NEXT, HeaderValue::from(next))));
-                return Ok(response);
+        let now = || self.now.unwrap_or_else(&ledger_time);
+        match self.body {
+            Content::Value(body) => Ok(with_next_header(json(StatusCode::OK, body, now()), self.next)),
+            Content::Document {
+                media,
+                memory_bytes,
+                make,
+            } => {
+                let permit = budget.acquire_timeout(memory_bytes).await?;
+                let response = document(media, make.await?, permit, now());
+                Ok(with_next_header(response, self.next))
             }
-            Content::Streamed { bytes, write } => (bytes, write),
-            Content::Document { media, bytes, make } => {
-                let permit = budget.acquire_timeout(bytes).await?;
-                let mut response = document(media, make.await?, permit, now());
-                response
-                    .headers_mut()
-                    .extend(self.next.map(|next| (NEXT, HeaderValue::from(next))));
-                return Ok(response);
+            Content::Streamed { memory_bytes, write } => {
+                let permit = if has_taken_effect {
+                    budget.acquire(memory_bytes).await
+                } else {
+                    budget.acquire_timeout(memory_bytes).await?
+                };
+                streamed(write, permit, now).await
             }
-        };
-        let permit = if done {
-            budget.acquire(bytes).await
-        } else {
-            budget.acquire_timeout(bytes).await?
-        };
-        let mut chunks = json_writer::chunks(write);
-        let first = chunks.next().await.transpose()?;
-        let second = chunks.next().await.transpose()?;
-        let next = second.iter().chain(&first).find_map(|chunk| chunk.next);
-        let body = match second {
-            None => Body::from(first.map(|chunk| chunk.text).unwrap_or_default()),
-            second => {
-                let started = stream::iter(first.into_iter().chain(second).map(Ok));
-                let text = started.chain(chunks).map(move |chunk| {
-                    let _held = &permit;
-                    chunk.map(|chunk| chunk.text).map_err(|error| {
-                        let why = error.to_string();
-                        tracing::warn!(why, "streamed response aborted");
-                        why
-                    })
-                });
-                Body::from_stream(text)
-            }
-        };
-        let mut response = response(StatusCode::OK, body, now());
-        if let Some(next) = next {
-            response.headers_mut().insert(NEXT, HeaderValue::from(next));
         }
-        Ok(response)
     }
 }
 
 impl From<Value> for ApiResponse {
     fn from(body: Value) -> Self {
-        ApiResponse {
-            body: Content::Value(body),
-            now: None,
-            next: None,
-        }
+        ApiResponse::new(Content::Value(body))
     }
+}
+
+/// Starts a streamed response, which holds the permit until it ends.
+async fn streamed(write: Write, permit: Permit, now: impl Fn() -> Timestamp) -> Result<Response, ApiError> {
+    // Only the attempt to get a second chunk shows whether the response fits in one. Until then no header is
+    // sent, so an error still gets its own status.
+    let mut chunks = json_writer::chunks(write);
+    let first = chunks.next().await.transpose()?;
+    let second = chunks.next().await.transpose()?;
+    let next = second.iter().chain(&first).find_map(|chunk| chunk.next);
+
+    let body = if second.is_none() {
+        Body::from(first.map(|chunk| chunk.text).unwrap_or_default())
+    } else {
+        let started = stream::iter(first.into_iter().chain(second).map(Ok));
+        let text = started.chain(chunks).map(move |chunk| {
+            // This moves the permit into the stream.
+            let _held = &permit;
+            chunk.map(|chunk| chunk.text).map_err(report_abort)
+        });
+        Body::from_stream(text)
+    };
+    Ok(with_next_header(response(StatusCode::OK, body, now()), next))
+}
+
+/// Logs an error that came after the headers were sent, and returns its message.
+fn report_abort(error: ApiError) -> String {
+    let why = error.to_string();
+    tracing::warn!(why, "streamed response aborted");
+    why
+}
+
+fn with_next_header(mut response: Response, next: Option<usize>) -> Response {
+    if let Some(next) = next {
+        response.headers_mut().insert(NEXT, HeaderValue::from(next));
+    }
+    response
 }
 
 pub(crate) fn json(status: StatusCode, body: Value, now: Timestamp) -> Response {
@@ -183,6 +193,7 @@ fn document(media: &'static str, text: String, permit: Permit, now: Timestamp) -
             self.text.as_bytes()
         }
     }
+
     let body = Bytes::from_owner(Held {
         text,
         _permit: permit,

@@ -29,13 +29,16 @@ pub(crate) struct AppState {
 }
 
 impl AppState {
+    /// The ledger's time.
     pub(crate) fn now(&self) -> Timestamp {
         self.backend.glance().now
     }
 
     pub(crate) fn error_response(&self, error: &ApiError) -> Response {
         let now = error.now().unwrap_or_else(|| self.now());
-        let mut response = super::response::json(error.status().0, json!(error.body(now)), now);
+        let (status, _) = error.status();
+
+        let mut response = super::response::json(status, json!(error.body(now)), now);
         response.headers_mut().extend(error.headers());
         response
     }
