@@ -3,8 +3,10 @@
 //! In a jointly founded cluster, a signature of an action that is already in force would open a new request. After the admins have
 //! reversed the action, a single one of them could complete that request. The ledger prevents this for some actions, and must keep
 //! applying old logs unchanged, so the leader does it for the others. It takes them one at a time, like membership changes.
+//!
+//! The cases are listed in docs/reference/rules.md, "Late signatures".
 
-use ledger::{Action, Envelope, Ledger, Outcome, Refusal};
+use ledger::{Action, Envelope, Ledger, NodeId, Outcome, PublicKey, ROOT, Refusal};
 
 /// Who recognises that an action is already in force.
 enum Guard<'a> {
@@ -19,61 +21,68 @@ enum Guard<'a> {
 /// Returns the outcome if further signatures can't change it.
 type Check<'a> = Box<dyn Fn(&Ledger) -> Option<Outcome> + 'a>;
 
+impl<'a> Guard<'a> {
+    /// The leader's guard. `check` also gets the index for its outcome: that of the newest entry, because
+    /// the envelope gets no entry of its own.
+    fn leader(check: impl Fn(&Ledger, u64) -> Option<Outcome> + 'a) -> Guard<'a> {
+        Guard::Leader(Box::new(move |ledger| {
+            check(ledger, ledger.applied().unwrap_or(0))
+        }))
+    }
+}
+
 /// There is no wildcard, so that a new action doesn't compile until it has a guard.
 #[deny(clippy::wildcard_enum_match_arm)]
 fn guard(action: &Action) -> Guard<'_> {
-    fn leader<'a>(outcome: impl Fn(&Ledger, u64) -> Option<Outcome> + 'a) -> Guard<'a> {
-        Guard::Leader(Box::new(move |ledger| {
-            outcome(ledger, ledger.applied().unwrap_or(0))
-        }))
-    }
     match action {
         Action::SetAuditRule {
             asset,
             approvals,
             auditors,
-        } => leader(move |ledger, index| {
-            let rule = &ledger.asset(asset).filter(|_| *asset != *ledger::ROOT)?.audit;
-            (rule.approvals == *approvals && rule.auditors == *auditors)
-                .then_some(Outcome::AuditRule { index })
-        }),
-        &Action::AdoptRules { rules } => {
-            leader(move |ledger, index| (ledger.rules() == rules).then_some(Outcome::Rules { index, rules }))
-        }
-        Action::RegisterNode { node, key, peer } => leader(move |ledger, index| {
-            let members = ledger.members();
-            let keys = ledger.node_keys();
-            // No majority could register these, so the first admin is told instead of the last.
-            if ledger.access().revoked().contains(key) {
-                return Some(Refusal::KeyTaken {}.into());
-            } else if members.removed.contains(node) {
-                return Some(Refusal::NodeRemoved { node: *node }.into());
-            } else if ledger.revoked_keys().contains(key)
-                || (ledger.is_node(key) && keys.get(node) != Some(key))
-            {
-                return Some(Refusal::KeyTaken {}.into());
+        } => Guard::leader(move |ledger, index| {
+            if *asset == *ROOT {
+                return None;
             }
-            let is_there = peer.is_none() || members.joined.get(node) == peer.as_ref();
-            (keys.get(node) == Some(key) && is_there).then_some(Outcome::Node { index })
+            let rule = &ledger.asset(asset)?.audit;
+            let has_rule = rule.approvals == *approvals && rule.auditors == *auditors;
+            has_rule.then_some(Outcome::AuditRule { index })
         }),
-        Action::PromoteNode { node } => leader(move |ledger, index| {
-            let votes = ledger.members().voters.contains(node);
-            votes.then_some(Outcome::Node { index })
+        &Action::AdoptRules { rules } => Guard::leader(move |ledger, index| {
+            let is_in_force = ledger.rules() == rules;
+            is_in_force.then_some(Outcome::Rules { index, rules })
         }),
-        Action::RevokeNode { node } => leader(move |ledger, index| {
+        Action::RegisterNode { node, key, peer } => Guard::leader(move |ledger, index| {
+            // No majority could make such a registration, so the first admin is told instead of the last.
+            if let Some(refusal) = registration_refusal(ledger, *node, key) {
+                return Some(refusal.into());
+            }
+            let has_key = ledger.node_keys().get(node) == Some(key);
+            let has_address = peer.is_none() || ledger.members().joined.get(node) == peer.as_ref();
+            (has_key && has_address).then_some(Outcome::Node { index })
+        }),
+        Action::PromoteNode { node } => Guard::leader(move |ledger, index| {
+            let is_voter = ledger.members().voters.contains(node);
+            is_voter.then_some(Outcome::Node { index })
+        }),
+        Action::RevokeNode { node } => Guard::leader(move |ledger, index| {
             if ledger.members().removed.contains(node) {
                 return Some(Outcome::Node { index });
             }
             // A request with a mistyped id would count against a node that gets this id later.
-            (!ledger.node_keys().contains_key(node)).then(|| Refusal::UnknownNode { node: *node }.into())
+            if !ledger.node_keys().contains_key(node) {
+                return Some(Refusal::UnknownNode { node: *node }.into());
+            }
+            None
         }),
-        Action::ReplaceKey { old, new } => leader(move |ledger, index| {
-            let is_revoked = ledger.access().revoked().contains(old);
-            is_revoked.then(|| match new {
-                None => Outcome::Access { index },
+        Action::ReplaceKey { old, new } => Guard::leader(move |ledger, index| {
+            if !ledger.access().revoked().contains(old) {
+                return None;
+            }
+            match new {
+                None => Some(Outcome::Access { index }),
                 // The ledger doesn't record which key succeeded which, so the rights may have gone to another.
-                Some(_) => Refusal::UnknownKey {}.into(),
-            })
+                Some(_) => Some(Refusal::UnknownKey {}.into()),
+            }
         }),
         Action::Grant { .. }
         | Action::Revoke { .. }
@@ -120,6 +129,22 @@ fn guard(action: &Action) -> Guard<'_> {
     }
 }
 
+/// Why this node can't be registered with this key, however many admins sign.
+fn registration_refusal(ledger: &Ledger, node: NodeId, key: &PublicKey) -> Option<Refusal> {
+    if ledger.access().revoked().contains(key) {
+        return Some(Refusal::KeyTaken {});
+    }
+    if ledger.members().removed.contains(&node) {
+        return Some(Refusal::NodeRemoved { node });
+    }
+
+    let is_of_other_node = ledger.is_node(key) && ledger.node_keys().get(&node) != Some(key);
+    if ledger.revoked_keys().contains(key) || is_of_other_node {
+        return Some(Refusal::KeyTaken {});
+    }
+    None
+}
+
 /// Whether the leader must check the signatures of this action in a jointly founded cluster.
 pub(crate) fn needs_check(action: &Action) -> bool {
     matches!(guard(action), Guard::Leader(_))
@@ -127,17 +152,19 @@ pub(crate) fn needs_check(action: &Action) -> bool {
 
 /// The outcome of an envelope that must stay out of the log. Retries and unauthorized envelopes are left to the ledger.
 pub(crate) fn outcome(ledger: &Ledger, envelope: &Envelope) -> Option<Outcome> {
-    foregone(ledger, &envelope.action).filter(|_| ledger.is_new_and_authorized(envelope))
+    let outcome = settled_outcome(ledger, &envelope.action)?;
+    ledger.is_new_and_authorized(envelope).then_some(outcome)
 }
 
 /// Whether a pending request asks for what the admins have already put in force.
 pub(crate) fn is_leftover(ledger: &Ledger, action: &Action) -> bool {
-    foregone(ledger, action).is_some_and(|outcome| outcome.refusal().is_none())
+    settled_outcome(ledger, action).is_some_and(|outcome| outcome.refusal().is_none())
 }
 
-fn foregone(ledger: &Ledger, action: &Action) -> Option<Outcome> {
+/// The action's outcome, if the leader guards it and further signatures can't change it.
+fn settled_outcome(ledger: &Ledger, action: &Action) -> Option<Outcome> {
     match guard(action) {
-        Guard::Leader(outcome) if ledger.access().is_joint() => outcome(ledger),
+        Guard::Leader(check) if ledger.access().is_joint() => check(ledger),
         Guard::Leader(_) | Guard::Ledger | Guard::Needless => None,
     }
 }

@@ -20,8 +20,8 @@ use crate::backend::Receipt;
 /// The table of waiting requests. The gateway registers them, and the state machine delivers their outcomes.
 #[derive(Debug)]
 pub(crate) struct Waiters {
-    limit: usize,
-    places: AtomicUsize,
+    max_slots: usize,
+    taken_slots: AtomicUsize,
     table: Mutex<Table>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct Waiters {
 struct Table {
     /// The waiters by envelope. The number distinguishes registrations of the same envelope.
     waiting: BTreeMap<EnvelopeRef, BTreeMap<u64, Waiting>>,
-    next: u64,
+    next_number: u64,
 }
 
 #[derive(Debug)]
@@ -42,11 +42,16 @@ struct Waiting {
 
 impl Waiting {
     fn matches(&self, completion: &Completion<'_>) -> bool {
-        completion.signature == Some(&self.signature)
-            // A retry has the same action under another signature. That is rare, so decoding here costs little.
-            || completion.action.is_some_and(|action| {
-                Envelope::from_bytes(&self.bytes).is_ok_and(|ours| ours.action_digest() == *action)
-            })
+        if completion.signature == Some(&self.signature) {
+            return true;
+        }
+
+        // A retry has the same action under another signature. That is rare, so decoding here costs little.
+        completion.action.is_some_and(|action| self.has_action(action))
+    }
+
+    fn has_action(&self, action: &Digest) -> bool {
+        Envelope::from_bytes(&self.bytes).is_ok_and(|envelope| envelope.action_digest() == *action)
     }
 }
 
@@ -63,7 +68,9 @@ pub(crate) struct Completion<'a> {
 
 /// The slot of one in-flight request, released on drop.
 #[derive(Debug)]
-pub(crate) struct Slot(Arc<Waiters>);
+pub(crate) struct Slot {
+    waiters: Arc<Waiters>,
+}
 
 /// A registration for an outcome, cancelled on drop.
 #[derive(Debug)]
@@ -76,21 +83,24 @@ pub(crate) struct Waiter {
 }
 
 impl Waiters {
-    /// Creates a table with slots for `limit` requests.
-    pub(crate) fn new(limit: usize) -> Arc<Self> {
+    /// Creates a table with slots for `max_slots` requests.
+    pub(crate) fn new(max_slots: usize) -> Arc<Self> {
         Arc::new(Waiters {
-            limit,
-            places: AtomicUsize::new(0),
+            max_slots,
+            taken_slots: AtomicUsize::new(0),
             table: Mutex::default(),
         })
     }
 
     /// Reserves a slot for a request. Returns `None` if all are taken.
-    pub(crate) fn place(self: &Arc<Self>) -> Option<Slot> {
-        let taken = self.places.fetch_add(1, Ordering::Relaxed);
-        // Increment before checking, so that two requests can't both take the last slot. Dropping the `Slot` decrements again.
-        let place = Slot(Arc::clone(self));
-        (taken < self.limit).then_some(place)
+    pub(crate) fn reserve_slot(self: &Arc<Self>) -> Option<Slot> {
+        // Increment before checking, so that two requests can't both take the last slot. The `Slot` is made
+        // even if none is free, because dropping it decrements again.
+        let taken_before = self.taken_slots.fetch_add(1, Ordering::Relaxed);
+        let slot = Slot {
+            waiters: Arc::clone(self),
+        };
+        (taken_before < self.max_slots).then_some(slot)
     }
 
     /// Registers a waiter for an envelope, encoded as `bytes`. Retries may register several waiters with one id.
@@ -102,9 +112,10 @@ impl Waiters {
             receipt: sender,
         };
         let envelope = envelope.id();
+
         let mut table = self.table.lock();
-        let number = table.next;
-        table.next += 1;
+        let number = table.next_number;
+        table.next_number += 1;
         table.waiting.entry(envelope).or_default().insert(number, waiting);
         Waiter {
             waiters: Arc::clone(self),
@@ -116,28 +127,33 @@ impl Waiters {
 
     /// Delivers an outcome to all matching waiters. `receipt` is called only if there is one.
     pub(crate) fn deliver(&self, completion: &Completion<'_>, receipt: impl FnOnce() -> Receipt) {
-        let concerned = {
-            let mut table = self.table.lock();
-            let Some(waiting) = table.waiting.get_mut(completion.envelope) else {
-                return;
-            };
-            let concerned: Vec<Waiting> = waiting
-                .extract_if(.., |_, waiting| waiting.matches(completion))
-                .map(|(_, waiting)| waiting)
-                .collect();
-            if waiting.is_empty() {
-                table.waiting.remove(completion.envelope);
-            }
-            concerned
-        };
-        if concerned.is_empty() {
+        let completed = self.take_matching(completion);
+        if completed.is_empty() {
             return;
         }
+
         let receipt = receipt();
-        for waiting in concerned {
+        for waiting in completed {
             // Sending fails only if the request has stopped waiting.
             let _ = waiting.receipt.send(receipt.clone());
         }
+    }
+
+    /// Removes the waiters that an outcome completes, and returns them.
+    fn take_matching(&self, completion: &Completion<'_>) -> Vec<Waiting> {
+        let mut table = self.table.lock();
+        let Some(registrations) = table.waiting.get_mut(completion.envelope) else {
+            return Vec::new();
+        };
+
+        let matching = registrations
+            .extract_if(.., |_, waiting| waiting.matches(completion))
+            .map(|(_, waiting)| waiting)
+            .collect();
+        if registrations.is_empty() {
+            table.waiting.remove(completion.envelope);
+        }
+        matching
     }
 
     /// All envelopes that have a waiter, in order.
@@ -149,39 +165,36 @@ impl Waiters {
     /// stored for an envelope id.
     pub(crate) fn waiting(&self, outcome: impl Fn(&EnvelopeRef) -> Option<Digest>) -> Vec<(u64, bool)> {
         let table = self.table.lock();
-        let all = table.waiting.iter().flat_map(|(envelope, waiting)| {
-            let action = outcome(envelope);
-            waiting.iter().map(move |(number, waiting)| {
-                let completion = Completion {
-                    envelope,
-                    signature: None,
-                    action: action.as_ref(),
-                };
-                (*number, action.is_some() && waiting.matches(&completion))
-            })
-        });
-        all.collect()
+        let mut all = Vec::new();
+        for (envelope, registrations) in &table.waiting {
+            let stored_action = outcome(envelope);
+            for (number, waiting) in registrations {
+                let has_outcome = stored_action.is_some_and(|action| waiting.has_action(&action));
+                all.push((*number, has_outcome));
+            }
+        }
+        all
     }
 
-    /// The number of registered requests.
+    /// The number of requests that hold a slot.
     pub(crate) fn len(&self) -> usize {
-        self.places.load(Ordering::Relaxed)
+        self.taken_slots.load(Ordering::Relaxed)
     }
 }
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        self.0.places.fetch_sub(1, Ordering::Relaxed);
+        self.waiters.taken_slots.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
 impl Drop for Waiter {
     fn drop(&mut self) {
         let mut table = self.waiters.table.lock();
-        let Some(senders) = table.waiting.get_mut(&self.envelope) else {
+        let Some(registrations) = table.waiting.get_mut(&self.envelope) else {
             return;
         };
-        if senders.remove(&self.number).is_some() && senders.is_empty() {
+        if registrations.remove(&self.number).is_some() && registrations.is_empty() {
             table.waiting.remove(&self.envelope);
         }
     }
@@ -194,12 +207,12 @@ mod tests {
     #[test]
     fn requests_are_refused_while_all_slots_are_taken() {
         let waiters = Waiters::new(2);
-        let first = waiters.place().expect("room for two");
-        let second = waiters.place().expect("room for two");
-        assert!(waiters.place().is_none());
-        assert!(waiters.place().is_none(), "a refusal takes no place");
+        let first = waiters.reserve_slot().expect("room for two");
+        let second = waiters.reserve_slot().expect("room for two");
+        assert!(waiters.reserve_slot().is_none());
+        assert!(waiters.reserve_slot().is_none(), "a refusal takes no place");
         drop(first);
-        let third = waiters.place().expect("one has left");
+        let third = waiters.reserve_slot().expect("one has left");
         assert_eq!(waiters.len(), 2);
         drop((second, third));
         assert_eq!(waiters.len(), 0);

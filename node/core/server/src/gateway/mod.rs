@@ -276,7 +276,7 @@ impl Gateway {
     /// Reserves a request slot and computes the request's deadlines.
     fn begin(&self) -> Result<(Slot, Deadlines), RequestError> {
         self.check_member()?;
-        let slot = self.inner.waiters.place().ok_or(RequestError::Busy {
+        let slot = self.inner.waiters.reserve_slot().ok_or(RequestError::Busy {
             retry_after: Duration::from_secs(1),
         })?;
         Ok((slot, Deadlines::one(Instant::now() + self.inner.patience)))
