@@ -18,8 +18,15 @@ const FILE: &str = "cache/checked-epochs";
 const DRAFT: &str = "cache/checked-epochs.new";
 /// Enough for a million separate ranges of epochs.
 const MOST_BYTES: u64 = 16 << 20;
-/// The pause between two looks for something new to write.
-const PAUSE: Duration = Duration::from_secs(1);
+/// How often the task checks whether the file is out of date.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// What the last write put in the file.
+struct Written {
+    /// The index of the newest snapshot at that time.
+    snapshot: Option<u64>,
+    epochs: CheckedEpochs,
+}
 
 /// The file's content, if it is intact.
 pub(super) async fn read(setup: &Setup) -> Option<CheckedEpochs> {
@@ -35,33 +42,36 @@ pub(super) fn keep(setup: &Setup, state: &SharedState, replica: Replica) {
     };
     let view = state.view.clone();
     let mut stopping = state.supervisor.stopping();
+
     state.supervisor.spawn_once("cache writer", async move {
-        let mut written: Option<(Option<u64>, CheckedEpochs)> = None;
+        let mut written: Option<Written> = None;
         while !*stopping.borrow() {
-            let _ = timeout(PAUSE, stopping.changed()).await;
+            let _ = timeout(CHECK_INTERVAL, stopping.changed()).await;
+
             // In this order, the state is never older than the snapshot.
             let snapshot = replica.status().snapshot;
-            let Some(known) = view.read().checked_epochs() else {
+            let Some(epochs) = view.read().checked_epochs() else {
                 continue;
             };
-            if written
+            let is_current = written
                 .as_ref()
-                .is_some_and(|(after, old)| *after == snapshot && old.has_epochs_of(&known))
-            {
+                .is_some_and(|written| written.snapshot == snapshot && written.epochs.has_epochs_of(&epochs));
+            if is_current {
                 continue;
             }
-            if let Err(error) = write(&*home, &known).await {
+
+            if let Err(error) = write(&*home, &epochs).await {
                 tracing::debug!(%error, "can't write {FILE}; a restart will check those epochs again");
             }
-            written = Some((snapshot, known));
+            written = Some(Written { snapshot, epochs });
         }
     });
 }
 
-async fn write(home: &dyn Disk, known: &CheckedEpochs) -> io::Result<()> {
+async fn write(home: &dyn Disk, epochs: &CheckedEpochs) -> io::Result<()> {
     home.create_dir(DIR).await?;
     let draft = home.open(DRAFT, true).await?;
     draft.truncate(0).await?;
-    draft.write_at(0, known.to_file().into()).await?;
+    draft.write_at(0, epochs.to_file().into()).await?;
     home.rename(DRAFT, FILE).await
 }

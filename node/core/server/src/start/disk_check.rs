@@ -17,22 +17,31 @@ pub(super) async fn check_disk(
     lineage: &Lineage,
     disk: &Arc<dyn Disk>,
 ) -> Result<(), StartError> {
-    let owner = match Owner::of(Arc::clone(disk)).await {
-        Ok(Some(owner)) if owner.group != record.group => {
-            return match raft::generation_of(&owner.group, &record.group) {
-                Some(found) => Err(StartError::OtherGeneration {
-                    found,
-                    expected: lineage.number(),
-                }),
-                None => Ok(()),
-            };
-        }
-        Ok(owner) if owner.is_none_or(|owner| owner.node == id) => owner,
-        // A damaged disk, or another node's, is reported later when the log is opened, with the file and offset.
-        _ => return Ok(()),
+    // A damaged disk, another cluster's and another node's pass here. Opening the log reports them later,
+    // with more detail.
+    let Ok(owner) = Owner::of(Arc::clone(disk)).await else {
+        return Ok(());
     };
-    match record.read().await.map_err(StartError::Provenance)? {
-        Some(known) if owner.and_then(|owner| owner.disk) != Some(known) => Err(StartError::LostDisk(id)),
-        _ => Ok(()),
+    if let Some(owner) = owner {
+        if owner.group != record.group {
+            let Some(found) = raft::generation_of(&owner.group, &record.group) else {
+                return Ok(());
+            };
+            return Err(StartError::OtherGeneration {
+                found,
+                expected: lineage.number(),
+            });
+        }
+        if owner.node != id {
+            return Ok(());
+        }
     }
+
+    // Without a record of a run, any disk will do. An empty disk has no id, so it matches no record.
+    let recorded_disk = record.read().await.map_err(StartError::Provenance)?;
+    let present_disk = owner.and_then(|owner| owner.disk);
+    if recorded_disk.is_some() && present_disk != recorded_disk {
+        return Err(StartError::LostDisk(id));
+    }
+    Ok(())
 }

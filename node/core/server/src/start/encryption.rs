@@ -7,7 +7,7 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId, PublicKey};
-use raft::{KeyRegistry, PeerTls, Secret};
+use raft::{KeyRegistry, NodeKey, PeerTls, Secret};
 use tokio::sync::watch;
 
 use crate::base::config::PeerTlsMode;
@@ -15,7 +15,7 @@ use crate::keys::https::HttpsIdentity;
 use crate::runtime::notices::Notices;
 
 /// How often the notice about peers without TLS is updated.
-const REVIEW: Duration = Duration::from_secs(1);
+const NOTICE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A node's encryption. The default is none, except between the peers of a jointly founded cluster.
 #[derive(Clone, Debug, Default)]
@@ -44,22 +44,27 @@ impl Encryption {
         if !required && self.peers == PeerTlsMode::Off {
             return Ok(None);
         }
-        let raw =
-            |keys: &BTreeMap<NodeId, PublicKey>| keys.iter().map(|(node, key)| (*node, key.0)).collect();
+
+        let initial_keys = if lineage.number() == 0 {
+            raw_keys(&genesis.nodes.iter().copied().collect())
+        } else {
+            raw_keys(&self.generation_keys)
+        };
         let tls = PeerTls::new(&Secret(key.to_bytes()), required)?;
         tls.set_registry(KeyRegistry {
-            keys: match lineage.number() {
-                0 => raw(&genesis.nodes.iter().copied().collect()),
-                _ => raw(&self.generation_keys),
-            },
+            keys: initial_keys,
             ..KeyRegistry::default()
         });
-        tls.pin(raw(&self.pinned));
+        tls.pin(raw_keys(&self.pinned));
         if let Some(keys) = &self.spare_keys {
             set_spare_keys(&tls, &keys.borrow())?;
         }
         Ok(Some(tls))
     }
+}
+
+fn raw_keys(keys: &BTreeMap<NodeId, PublicKey>) -> BTreeMap<NodeId, NodeKey> {
+    keys.iter().map(|(node, key)| (*node, key.0)).collect()
 }
 
 fn set_spare_keys(tls: &PeerTls, keys: &[SigningKey]) -> io::Result<()> {
@@ -80,20 +85,23 @@ pub(super) async fn follow_spare_keys(tls: PeerTls, mut keys: watch::Receiver<Ve
 pub(super) async fn report_plain_peers(tls: PeerTls, notices: Notices) {
     let mut reported = BTreeSet::new();
     loop {
-        tokio::time::sleep(REVIEW).await;
+        tokio::time::sleep(NOTICE_INTERVAL).await;
         let plain = tls.plain_peers();
         if plain == reported {
             continue;
         }
-        let ids: Vec<String> = plain.iter().map(ToString::to_string).collect();
-        let notice = format!(
-            "peers that still connect in plain text: {}; set tls.peers = \"preferred\" there and restart them",
-            ids.join(", ")
-        );
-        if plain.is_empty() {
+
+        let notice = if plain.is_empty() {
             tracing::info!("no peer connects in plain text any more");
-        }
-        notices.set("plain peers", (!plain.is_empty()).then_some(notice));
+            None
+        } else {
+            let ids: Vec<String> = plain.iter().map(ToString::to_string).collect();
+            Some(format!(
+                "peers that still connect in plain text: {}; set tls.peers = \"preferred\" there and restart them",
+                ids.join(", ")
+            ))
+        };
+        notices.set("plain peers", notice);
         reported = plain;
     }
 }

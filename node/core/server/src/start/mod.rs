@@ -84,6 +84,7 @@ pub struct Node {
     api_addr: String,
     supervisor: Supervisor,
     http: JoinHandle<()>,
+    /// Set to the reason if the node's data doesn't belong to this cluster or generation.
     foreign: watch::Receiver<Option<String>>,
 }
 
@@ -162,7 +163,8 @@ pub fn start_node(
 
         let (feed_sender, feed) = mpsc::unbounded_channel();
         let state = SharedState::new(&setup, retention, &feed_sender).await?;
-        let machine = state.machine(&setup, feed_sender, checked_epochs::read(&setup).await);
+        let checked_epochs = checked_epochs::read(&setup).await;
+        let machine = state.machine(&setup, feed_sender, checked_epochs);
 
         let running = replication::start(&setup, &state, machine, feed, actors).await?;
         let replica = running.replica.clone();
@@ -210,7 +212,7 @@ impl Node {
     /// Waits until the node fails, and returns the reason: its disk failed or was lost, its log is another cluster's, or its
     /// generation was superseded.
     pub async fn stopped(&self) -> String {
-        let mut foreign = self.foreign.clone();
+        let mut foreign_reason = self.foreign.clone();
         let fault = async {
             match fault_of(self.gateway.replica()).await {
                 Some(fault) => fault.to_string(),
@@ -218,12 +220,13 @@ impl Node {
             }
         };
         let foreign = async {
-            match foreign.wait_for(Option::is_some).await {
+            match foreign_reason.wait_for(Option::is_some).await {
                 Ok(message) => message.clone().unwrap_or_default(),
                 // The channel closes when the replica stops. Let the other branch report the replica's error.
                 Err(_) => std::future::pending().await,
             }
         };
+
         tokio::select! {
             message = fault => message,
             message = foreign => message,

@@ -21,7 +21,7 @@ use crate::runtime::feed::ApplyEvent;
 use crate::state_machine::Machine;
 
 /// The capacity of the batcher's queue; senders wait when it is full.
-const OFFERS: usize = 4096;
+const MAX_QUEUED_OFFERS: usize = 4096;
 
 /// A running replica, and the queues that the gateway and the signer take over.
 pub(super) struct Replication {
@@ -47,6 +47,7 @@ pub(super) async fn start(
         "disk watchdog",
         state.disk_watchdog.clone().run(Arc::clone(&setup.monitored_disk)),
     );
+
     // Starting the replica replays the log. The actors begin after that, or as soon as their backlog is full.
     state.backlog.pause();
     let verified = actors::start_recomputing(
@@ -57,17 +58,22 @@ pub(super) async fn start(
         Arc::clone(&state.backlog),
         actors.balancing,
     );
+
     // The archiver already runs during the replay, which would otherwise keep all epochs in memory.
     supervisor.spawn(
         "archiver",
         Arc::clone(&state.archive).keep(state.ready_at.subscribe(), state.replica_started.subscribe()),
     );
-    let (offers, offered) = mpsc::channel(OFFERS);
+
+    let (offers, offered) = mpsc::channel(MAX_QUEUED_OFFERS);
     let peers = peer_service(setup, state, offers.clone());
+
     let certifier = Arc::clone(&machine.certifier);
     let replica = start_replica(setup, machine, Arc::clone(&peers)).await;
     state.backlog.resume();
     let replica = replica.inspect_err(|_| supervisor.stop())?;
+
+    // This can't fail, because nothing else sets the replica.
     let _ = state.replica.set(replica.clone());
     state.replica_started.send_replace(Some(replica.clone()));
     supervisor.spawn(
@@ -79,6 +85,7 @@ pub(super) async fn start(
             state.ready_at.subscribe(),
         ),
     );
+
     Ok(Replication {
         replica,
         peers,
@@ -125,8 +132,9 @@ async fn start_replica(
         .iter()
         .map(|node| (node.id, node.peer.clone()))
         .collect();
+
     let options = StartOptions {
-        quarantine: setup.copy.and_then(|state| state.quarantine(&seams.disk)),
+        quarantine: setup.copy.and_then(|copy| copy.quarantine(&seams.disk)),
         tls: setup.tls.clone(),
     };
     Replica::start_with(
@@ -187,6 +195,7 @@ pub(super) fn join_cluster(setup: Setup, state: SharedState, replica: Replica) {
         record: setup.run_record,
         notices: state.notices,
     };
+
     let foreign = state.foreign;
     state.supervisor.spawn_once("founding guard", async move {
         if let Some(reason) = guard.run().await {
@@ -196,22 +205,19 @@ pub(super) fn join_cluster(setup: Setup, state: SharedState, replica: Replica) {
 }
 
 /// The founders' peer addresses. The cluster file takes precedence, so a move must be entered there on every node.
-fn founders(cluster: &Cluster, genesis: &Genesis) -> BTreeMap<u64, PeerAddr> {
-    let ids: BTreeSet<NodeId> = genesis.nodes.iter().map(|(id, _)| *id).collect();
-    let founders = cluster.nodes.iter().filter(|member| ids.contains(&member.id));
+fn founders(cluster: &Cluster, genesis: &Genesis) -> BTreeMap<NodeId, PeerAddr> {
+    let founder_ids: BTreeSet<NodeId> = genesis.nodes.iter().map(|(id, _)| *id).collect();
+    let founders = cluster
+        .nodes
+        .iter()
+        .filter(|member| founder_ids.contains(&member.id));
     founders
         .map(|member| (member.id, PeerAddr(member.peer.clone())))
         .collect()
 }
 
-fn raft_config(
-    id: NodeId,
-    cluster: &Cluster,
-    listen: String,
-    cluster_id: [u8; 32],
-    seed: u64,
-) -> raft::Config {
-    let mut config = raft::Config::new(id, cluster_id, listen, seed);
+fn raft_config(id: NodeId, cluster: &Cluster, listen: String, group: [u8; 32], seed: u64) -> raft::Config {
+    let mut config = raft::Config::new(id, group, listen, seed);
     config.timing = raft::Timing::new(
         Duration::from_millis(cluster.timing.heartbeat_ms),
         Duration::from_millis(cluster.timing.election_min_ms),

@@ -12,7 +12,7 @@ use super::replication::Replication;
 use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
-use crate::cluster::{compact_archive, empty_block, membership, rules_announcer, seal_monitor};
+use crate::cluster::{compact_archive, empty_block, endorser, membership, rules_announcer, seal_monitor};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::leadership::{Leadership, Sources};
@@ -29,18 +29,20 @@ pub(super) async fn start(
 ) -> Result<Node, StartError> {
     let config = &setup.config;
     let supervisor = state.supervisor.clone();
+
     let record = LastSigned::open(Arc::clone(&setup.seams.disk))
         .await
         .map_err(StartError::Record)?;
     let listener = listen(setup).await?;
     check_founders(setup, &replication.replica)?;
 
-    let (signed, signed_seen) = watch::channel(None);
-    let gateway = new_gateway(setup, state, &replication, signed_seen);
+    let (signed_sender, signed) = watch::channel(None);
+    let gateway = new_gateway(setup, state, &replication, signed);
     // This can't fail, because each peer service is started only once.
     let _ = replication.peers.status_json.set(api::status_json);
     let prober = Arc::clone(&replication.peers.prober);
     spawn_gateway_tasks(setup, state, &gateway, Arc::clone(&prober), replication.offered);
+
     let leadership = Leadership::new(Sources {
         replica: replication.replica.clone(),
         ledger: Arc::clone(&state.ledger),
@@ -53,6 +55,7 @@ pub(super) async fn start(
         notices: state.notices.clone(),
     });
     supervisor.spawn_actor("leadership actor", leadership);
+
     actors::start(actors::Setup {
         supervisor: supervisor.clone(),
         node: config.id,
@@ -61,7 +64,7 @@ pub(super) async fn start(
         gateway: gateway.clone(),
         alarms: state.alarms.clone(),
         verified: replication.verified,
-        signed,
+        signed: signed_sender,
         sealing: config.cluster.seal,
         epoch_ms: config.genesis.epoch_ms,
         falsify: config.falsify,
@@ -73,6 +76,7 @@ pub(super) async fn start(
         "HTTP server",
         http_server::serve(listener, app, supervisor.stopping()),
     );
+
     let cluster = config.genesis.cluster();
     let peers = replication.replica.listen_addr();
     tracing::info!(node = config.id, %cluster, api = api_addr, peers, "started");
@@ -96,17 +100,18 @@ async fn listen(setup: &Setup) -> Result<HttpListener, StartError> {
 
 /// A new founder's cluster file must list all founders. Otherwise the listed ones would form a separate Raft group.
 fn check_founders(setup: &Setup, replica: &Replica) -> Result<(), StartError> {
+    if !setup.is_founder() || !replica.started_empty() {
+        return Ok(());
+    }
+
     let NodeConfig { cluster, genesis, .. } = &setup.config;
-    if setup.is_founder()
-        && replica.started_empty()
-        && let Some((missing, _)) = genesis.nodes.iter().find(|(id, _)| cluster.node(*id).is_none())
-    {
-        return Err(StartError::MissingFounder {
+    match genesis.nodes.iter().find(|(id, _)| cluster.node(*id).is_none()) {
+        Some((missing, _)) => Err(StartError::MissingFounder {
             file: cluster.source.clone(),
             id: *missing,
-        });
+        }),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// The configured gateway key, if the genesis lists it.
@@ -116,6 +121,7 @@ fn gateway_key(config: &NodeConfig) -> Option<SigningKey> {
         let public = PublicKey(key.verifying_key().to_bytes());
         genesis.gateways.contains(&public)
     });
+
     if cluster.seal.auto && gateway_key.is_none() && !genesis.is_joint() {
         tracing::warn!(
             "this node has no gateway key of the genesis, so automatic sealing is off while it leads"
@@ -139,6 +145,7 @@ fn new_gateway(
     let Replication { replica, peers, .. } = replication;
     let patience = Duration::from_millis(cluster.timing.request_ms);
     let majority = gateway::MajorityMonitor::new(replica.timing());
+
     Gateway::new(Inner {
         replica: replica.clone(),
         ledger: Arc::clone(&state.ledger),
@@ -208,7 +215,8 @@ fn spawn_gateway_tasks(
     let genesis = &setup.config.genesis;
     let replica = gateway.replica();
 
-    prober.note_genesis(genesis, gateway.lineage().number() > 0);
+    let is_recovered = gateway.lineage().number() > 0;
+    prober.note_genesis(genesis, is_recovered);
     if setup.is_founder() && replica.started_empty() {
         prober.note_founding();
     }
@@ -226,8 +234,9 @@ fn spawn_gateway_tasks(
     };
     supervisor.spawn("batcher", batcher.run());
     supervisor.spawn("leader link monitor", gateway.clone().watch_leader_link());
+
     supervisor.spawn("membership", membership::run(gateway.clone()));
-    supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
+    supervisor.spawn_once("endorser", endorser::run(gateway.clone()));
     supervisor.spawn_once("empty block proposer", empty_block::run(gateway.clone()));
     supervisor.spawn_once("compact archive proposer", compact_archive::run(gateway.clone()));
     supervisor.spawn_once(
@@ -235,6 +244,7 @@ fn spawn_gateway_tasks(
         seal_monitor::run(gateway.clone(), setup.config.cluster.seal),
     );
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
+
     supervisor.spawn(
         "event publisher",
         state

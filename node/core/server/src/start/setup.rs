@@ -44,22 +44,29 @@ impl Setup {
         };
         let bind_peer = member.bind_peer.clone();
         let bind_api = member.bind_api.clone();
+
         let group = recovery::group_id(&config.genesis, &home.lineage);
         let tls = encryption
             .peer_tls(&config.node_key, &config.genesis, &home.lineage)
             .map_err(StartError::Tls)?;
+
         let monitored_disk = Arc::new(MonitoredDisk::new(seams.disk));
         let seams = Seams {
             disk: Arc::<MonitoredDisk>::clone(&monitored_disk),
             ..seams
         };
-        let run_record = home.directory.clone().map(|home| RunRecord { home, group });
+
+        let run_record = home.directory.clone().map(|directory| RunRecord {
+            home: directory,
+            group,
+        });
         if let Some(record) = &run_record {
             check_disk(config.id, record, &home.lineage, &seams.disk).await?;
         }
         let copy = restored::state(&*seams.disk)
             .await
             .map_err(StartError::Provenance)?;
+
         Ok(Setup {
             config,
             home,
@@ -78,6 +85,6 @@ impl Setup {
     /// Whether the node forms the group when its log is empty. After a recovery none does, because the group exists already.
     pub(super) fn is_founder(&self) -> bool {
         let NodeConfig { id, genesis, .. } = &self.config;
-        self.home.lineage.0.is_empty() && genesis.nodes.iter().any(|(founder, _)| founder == id)
+        self.home.lineage.number() == 0 && genesis.nodes.iter().any(|(founder, _)| founder == id)
     }
 }

@@ -72,13 +72,16 @@ impl SharedState {
         let view = ReadView::new(Arc::clone(&ledger));
         let status_cell = StatusCell::new();
         let alarms = Alarms::new(genesis.is_joint());
+
         let waiters = Waiters::new(cluster.limits.pending);
         let rates = Arc::new(RateLimiter::default());
         let backlog = Backlog::new(cluster.limits.body_bytes);
+
         let events = event_stream(setup).await.map_err(StartError::Provenance)?;
         let replica = Arc::new(OnceLock::new());
         let notices = Notices::default();
         let checkpoints = Arc::new(Checkpoints::new(notices.clone()));
+
         let archive = Archive::new(
             view.clone(),
             Attachments::with_names(Arc::clone(&setup.seams.disk), archive::is_own_file),
@@ -89,6 +92,7 @@ impl SharedState {
             Arc::clone(&checkpoints),
         );
         let archive = Arc::new(archive.with_retention(retention));
+
         Ok(SharedState {
             kept_log: genesis
                 .keeps_log()
@@ -129,7 +133,8 @@ impl SharedState {
             checkpoints: Arc::clone(&self.checkpoints),
             replica: Arc::downgrade(&self.replica),
         });
-        let listed = config.cluster.nodes.iter().map(|node| node.id).collect();
+        let listed_nodes = config.cluster.nodes.iter().map(|node| node.id).collect();
+
         Machine {
             certifier: Arc::new(Certifier::new(
                 Arc::clone(&local),
@@ -137,7 +142,7 @@ impl SharedState {
             )),
             verifier: Arc::new(Verifier::new(
                 local,
-                listed,
+                listed_nodes,
                 home.directory.clone(),
                 Arc::clone(&setup.seams.disk),
                 self.alarms.clone(),
