@@ -12,7 +12,7 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::base::canonical::Canonical as _;
 use ledger::checkpoint::{Certificate, Context, RULES};
-use ledger::{Digest, Ledger, NodeId, PublicKey, Signature};
+use ledger::{Digest, Ledger, NodeId, Signature};
 use parking_lot::Mutex;
 use protocol::response::node::certificate::AwaitedCertificate;
 use raft::{AttachmentGuard, Attachments, Position, Priority, Replica, Role};
@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::files::add_digests;
 use super::snapshot::State;
+use super::tally::Tally;
 use super::verifier::{Local, ask};
 use crate::gateway::peer_protocol::{Request, Response};
 use crate::keys::identity;
@@ -29,18 +30,19 @@ use crate::runtime::checkpoints::Signatures;
 use crate::runtime::status;
 
 /// How long a snapshot may wait before the reason is reported.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REPORT_AFTER: Duration = Duration::from_secs(10);
 /// The shortest and the longest pause between two attempts.
-const SHORTEST: Duration = Duration::from_millis(5);
-const LONGEST: Duration = Duration::from_millis(500);
+const MIN_PAUSE: Duration = Duration::from_millis(5);
+const MAX_PAUSE: Duration = Duration::from_millis(500);
 
 /// A captured checkpoint, without its state.
 struct Job {
     position: Position,
     context: Context,
     /// The index of its newest block.
-    head: Option<u64>,
+    newest_block: Option<u64>,
     capture_time: Duration,
+    /// Keeps the files that the state refers to from being deleted meanwhile.
     _files: AttachmentGuard,
 }
 
@@ -71,23 +73,27 @@ impl Certifier {
     }
 
     /// Asks for a snapshot after the newest durable one. Returns `false` if the cluster's rules have no checkpoints.
+    ///
+    /// An `overdue` snapshot doesn't wait for its blocks to be certified.
     pub(crate) fn request(&self, overdue: bool) -> bool {
         let Local {
             anchor, checkpoints, ..
         } = &*self.local;
         let is_required = checkpoints.is_required() || anchor.genesis().rules() >= Some(RULES);
-        if is_required {
-            let durable = self
-                .local
-                .replica()
-                .map_or(checkpoints.certified(), |replica| replica.status().snapshot);
-            // Ignore a request that a snapshot has just satisfied; otherwise all nodes would write another one.
-            if durable < self.local.ledger.read().applied() {
-                checkpoints.progress.lock().overdue |= overdue;
-                checkpoints.want(after(durable));
-            }
+        if !is_required {
+            return false;
         }
-        is_required
+
+        let durable = self
+            .local
+            .replica()
+            .map_or(checkpoints.certified(), |replica| replica.status().snapshot);
+        // Ignore a request that a snapshot has just satisfied; otherwise all nodes would write another one.
+        if durable < self.local.ledger.read().applied() {
+            checkpoints.progress.lock().overdue |= overdue;
+            checkpoints.want(index_after(durable));
+        }
+        true
     }
 
     /// Captures the state right after a checkpoint's entry.
@@ -100,13 +106,14 @@ impl Certifier {
         } = &*self.local;
         let began = Instant::now();
         let index = position.index();
+
         let ledger = ledger.read();
         match State::capture(&ledger, kept_log.as_ref().map(|log| log.contents())) {
             Some(state) => {
                 let job = Job {
                     context: Context::new(&ledger, position.digest()),
                     position,
-                    head: ledger.head().map(|block| block.header.index),
+                    newest_block: ledger.head().map(|block| block.header.index),
                     _files: self
                         .attachments
                         .hold(state.files.iter().map(|file| file.name.clone())),
@@ -115,6 +122,7 @@ impl Certifier {
                 checkpoints.progress.lock().newest = Some(index);
                 *self.next.lock() = Some((job, state));
             }
+            // Files from before rules 4 still lack their digests. The task adds them, and asks again.
             None => checkpoints.finish(index),
         }
         checkpoints.want(index);
@@ -140,6 +148,7 @@ impl Certifier {
             has_digests: false,
             has_diverged: false,
         };
+
         let stopped = async { drop(status.wait_for(|status| status.role == Role::Stopped).await) };
         tokio::select! {
             biased;
@@ -149,6 +158,7 @@ impl Certifier {
     }
 }
 
+/// The certifier's background task. It works on one checkpoint at a time.
 struct Task<'a> {
     certifier: &'a Certifier,
     local: &'a Local,
@@ -157,6 +167,7 @@ struct Task<'a> {
     alarms: Alarms,
     /// The commit index at startup, once known.
     ready_at: watch::Receiver<Option<u64>>,
+    /// Since when a due snapshot has been waiting.
     waiting_since: Option<Instant>,
     /// Whether the files from before rules 4 have their digests.
     has_digests: bool,
@@ -173,34 +184,33 @@ impl Task<'_> {
                 let index = job.position.index();
                 if let Err(error) = self.certify(job, state).await {
                     self.report(Some(format!("hashing the state failed: {error}")));
-                    sleep(LONGEST).await;
+                    sleep(MAX_PAUSE).await;
                 }
                 checkpoints.finish(index);
                 continue;
             }
+
             if checkpoints.is_required() {
                 let problem = self.ask_for_checkpoint().await;
                 self.report(problem);
             }
-            let _ = timeout(
-                self.waiting_since.map_or(LONGEST, pause),
-                checkpoints.wake.notified(),
-            )
-            .await;
+            let delay = self.waiting_since.map_or(MAX_PAUSE, pause);
+            let _ = timeout(delay, checkpoints.wake.notified()).await;
         }
     }
 
-    /// Records what a due snapshot is waiting for, or that none is waiting.
+    /// Records what a due snapshot is waiting for, or that none is waiting. Some waiting is normal, so the
+    /// operator sees the problem only after [`REPORT_AFTER`].
     fn report(&mut self, problem: Option<String>) {
-        self.waiting_since = problem
-            .as_ref()
-            .map(|_| self.waiting_since.unwrap_or_else(Instant::now));
-        let is_stalled = self
-            .waiting_since
-            .is_some_and(|since| since.elapsed() >= PATIENCE);
-        self.local
-            .checkpoints
-            .set_problem(self.local.node, problem.filter(|_| is_stalled));
+        let is_stalled = if problem.is_some() {
+            self.waiting_since.get_or_insert_with(Instant::now).elapsed() >= REPORT_AFTER
+        } else {
+            self.waiting_since = None;
+            false
+        };
+
+        let shown = if is_stalled { problem } else { None };
+        self.local.checkpoints.set_problem(self.local.node, shown);
     }
 
     /// Asks the leader for a checkpoint if a snapshot is due, and returns what that is waiting for.
@@ -212,6 +222,7 @@ impl Task<'_> {
             checkpoints,
             ..
         } = self.local;
+
         if !self.has_digests {
             let kept = kept_log.as_ref().map(|log| &log.contents);
             if let Err(error) = add_digests(ledger, kept, &self.certifier.attachments).await {
@@ -221,10 +232,11 @@ impl Task<'_> {
             }
             self.has_digests = true;
         }
+
         let raft = self.replica.status();
-        let (wanted, from) = {
+        let (wanted, first_unfinished) = {
             let progress = checkpoints.progress.lock();
-            (progress.wanted, after(progress.finished))
+            (progress.wanted, index_after(progress.finished))
         };
         // A snapshot from before the adoption of rules 4 has no certificate and can't be sent, so it makes a checkpoint due too.
         if wanted.max(raft.snapshot) <= checkpoints.certified() {
@@ -236,46 +248,66 @@ impl Task<'_> {
         let Some(leader) = raft.leader else {
             return Some("there is no leader to log a checkpoint".to_owned());
         };
+
         if leader == *node {
-            checkpoints.propose(self.replica, from).await;
+            checkpoints.propose(self.replica, first_unfinished).await;
         } else {
-            drop(ask(self.replica, leader, Request::Checkpoint(from)).await);
+            drop(ask(self.replica, leader, Request::Checkpoint(first_unfinished)).await);
         }
         Some(format!(
             "no checkpoint has arrived from the leader, node {leader}. If a majority responds and this node is not behind, choose another with `gridseal member lead`"
         ))
     }
 
+    /// Hashes and signs a checkpoint, and saves it as a snapshot if it gets a certificate.
     async fn certify(&mut self, job: Job, state: State) -> io::Result<()> {
+        let (digest, state) = self.hash(&job, state).await?;
+        self.sign(&job, digest);
+
+        let Some(certificate) = self.collect(&job, digest).await else {
+            return Ok(());
+        };
+        self.wait_for_blocks(&job).await;
+
+        self.local.checkpoints.set_certified(job.position.index());
+        self.report(None);
+        self.replica
+            .save_snapshot(job.position, state.certified(certificate));
+        Ok(())
+    }
+
+    /// Hashes a state in the background, and hands it back with its digest.
+    async fn hash(&self, job: &Job, state: State) -> io::Result<(Digest, State)> {
         let checkpoints = &self.local.checkpoints;
-        let index = job.position.index();
-        // Work on a copy, because the archiver may need the cache meanwhile.
         let began = Instant::now();
+
+        // Work on a copy, because the archiver may need the cache meanwhile.
         let mut cache = checkpoints.digests.lock().clone();
         let hash = move || (state.digest(&mut cache), state, cache);
         // Hash a replayed checkpoint at low priority, so that it doesn't delay catching up.
         let priority = match *self.ready_at.borrow() {
-            Some(ready_at) if index > ready_at => Priority::Beside,
+            Some(ready_at) if job.position.index() > ready_at => Priority::Beside,
             _ => Priority::Behind,
         };
         let (digest, state, cache) = raft::spawn_background(priority, hash).await?;
+
         *checkpoints.digests.lock() = cache;
         checkpoints
             .status
             .send_modify(|status| status.digest_time = job.capture_time + began.elapsed());
+        Ok((digest, state))
+    }
+
+    /// Adds this node's signature, if it is a voter with its registered key and has no alarm.
+    fn sign(&self, job: &Job, digest: Digest) {
         let key = identity::public(&self.key);
-        if job.context.voters().key(self.local.node) == Some(key) && !self.alarms.raised() {
-            let signature = Signature(self.key.sign(&job.context.message(digest).0).to_bytes());
-            checkpoints.remember(index, [(key, (digest, signature))].into());
+        if job.context.voters().key(self.local.node) != Some(key) || self.alarms.raised() {
+            return;
         }
-        if let Some(certificate) = self.collect(&job, digest).await {
-            self.wait_for_blocks(&job).await;
-            checkpoints.set_certified(index);
-            self.report(None);
-            self.replica
-                .save_snapshot(job.position, state.certified(certificate));
-        }
-        Ok(())
+
+        let signature = Signature(self.key.sign(&job.context.message(digest).0).to_bytes());
+        let signatures = Signatures::from([(key, (digest, signature))]);
+        self.local.checkpoints.remember(job.position.index(), signatures);
     }
 
     /// Polls the voters until there is a certificate for `digest`; `None` if there won't be one, or none is needed any more.
@@ -297,21 +329,21 @@ impl Task<'_> {
             .flatten()
             .map(|voter| voter.node)
             .collect();
-        let mut polls = FuturesUnordered::new();
-        polls.extend(
-            voters
-                .iter()
-                .filter(|voter| *voter != node)
-                .map(|voter| poll(self.replica, *voter, index, Duration::ZERO)),
-        );
+
+        let mut polls: FuturesUnordered<_> = voters
+            .iter()
+            .filter(|voter| *voter != node)
+            .map(|voter| poll(self.replica, *voter, index, Duration::ZERO))
+            .collect();
+
+        // A snapshot from a peer may overtake this checkpoint at any time.
         while checkpoints.certified() < Some(index) {
-            let signatures = checkpoints.signatures(index);
-            let signed = |key: &PublicKey| signatures.get(key).map(|(signed, _)| *signed);
-            let has_majority = |digest: Digest| context.is_majority(|key| signed(key) == Some(digest));
-            if signatures
-                .values()
-                .any(|(other, _)| *other != digest && has_majority(*other))
-            {
+            let tally = Tally {
+                context,
+                own_digest: digest,
+                signatures: checkpoints.signatures(index),
+            };
+            if tally.is_outvoted() {
                 self.alarms.raise(
                     index,
                     "a majority of the voters certified a state that differs from this ledger's",
@@ -319,6 +351,7 @@ impl Task<'_> {
                 self.has_diverged = true;
                 return None;
             }
+
             let (endorsements, voters_changed) = {
                 let ledger = status::read_async(ledger).await;
                 (ledger.links().endorsements, ledger.voters() != context.voters())
@@ -327,31 +360,35 @@ impl Task<'_> {
                 format!(
                     "the voters {voters:?} are not endorsed. If they are the right ones, an admin runs `gridseal member endorse`"
                 )
-            } else if !has_majority(digest) {
-                let lacks = |voter: &&NodeId| {
-                    context.voters().key(**voter).and_then(|key| signed(&key)) != Some(digest)
-                };
-                let missing: Vec<String> = voters.iter().filter(lacks).map(NodeId::to_string).collect();
+            } else if !tally.has_majority() {
+                let missing: Vec<String> = voters
+                    .iter()
+                    .filter(|voter| !tally.agrees(**voter))
+                    .map(NodeId::to_string)
+                    .collect();
                 format!(
                     "no majority has signed checkpoint {index}. Check that these nodes run without an alarm and with their registered keys: {}",
                     missing.join(", ")
                 )
             } else {
-                let agreeing = signatures.iter().filter(|(_, (signed, _))| *signed == digest);
-                let agreeing = agreeing.map(|(key, (_, signature))| (*key, *signature));
-                return Some(Certificate::new(digest, agreeing.collect(), endorsements));
+                return Some(tally.certificate(endorsements));
             };
-            if (voters_changed || self.is_superseded()) && began.elapsed() >= self.replica.timing().read {
+
+            // Former voters may never answer, and a newer checkpoint shouldn't wait for this one. In both
+            // cases the voters still get the time that one request may take.
+            let is_outdated = voters_changed || self.is_superseded();
+            if is_outdated && began.elapsed() >= self.replica.timing().read {
                 return None;
             }
             self.report(Some(problem));
+
             tokio::select! {
                 biased;
                 Some((voter, offered)) = polls.next() => {
-                    checkpoints.remember(index, valid(context, &offered, |key| signed(key) != Some(digest)));
+                    checkpoints.remember(index, tally.accept(&offered));
                     polls.push(poll(self.replica, voter, index, pause(began)));
                 }
-                () = sleep(LONGEST) => {}
+                () = sleep(MAX_PAUSE) => {}
             }
         }
         None
@@ -366,9 +403,10 @@ impl Task<'_> {
                 (ledger.certified(), ledger.head().and_then(AwaitedCertificate::of))
             };
             let overdue = self.local.checkpoints.progress.lock().overdue;
-            if certified >= job.head || overdue || self.is_superseded() {
+            if certified >= job.newest_block || overdue || self.is_superseded() {
                 return;
             }
+
             let details = awaited.map_or_else(String::new, |awaited| format!("; {awaited}"));
             self.report(Some(format!(
                 "the checkpoint waits for its blocks to be certified{details}"
@@ -377,6 +415,7 @@ impl Task<'_> {
         }
     }
 
+    /// Whether a newer checkpoint is waiting to be hashed.
     fn is_superseded(&self) -> bool {
         self.certifier.next.lock().is_some()
     }
@@ -393,22 +432,11 @@ async fn poll(replica: &Replica, voter: NodeId, index: u64, delay: Duration) -> 
     }
 }
 
-/// The valid signatures of the voters whose keys are `wanted`.
-fn valid(context: &Context, offered: &Signatures, wanted: impl Fn(&PublicKey) -> bool) -> Signatures {
-    let keys = context.voters().0.iter().flatten().filter_map(|voter| voter.key);
-    let offered = keys
-        .filter(wanted)
-        .filter_map(|key| Some((key, *offered.get(&key)?)));
-    offered
-        .filter(|(key, (digest, signature))| key.verify(&context.message(*digest).0, signature))
-        .collect()
-}
-
 /// The pause before the next attempt, which grows with the time since the first.
 fn pause(since: Instant) -> Duration {
-    (since.elapsed() / 2).clamp(SHORTEST, LONGEST)
+    (since.elapsed() / 2).clamp(MIN_PAUSE, MAX_PAUSE)
 }
 
-fn after(index: Option<u64>) -> u64 {
+fn index_after(index: Option<u64>) -> u64 {
     index.map_or(0, |index| index + 1)
 }

@@ -48,6 +48,7 @@ impl Files for Attachments {
 /// The files of a node's own state, which need no check.
 #[derive(Default)]
 pub(crate) struct Known {
+    /// The archive's files, by the first epoch of each set.
     pub(crate) sets: BTreeMap<Epoch, FileSet>,
     pub(crate) kept: Contents,
 }
@@ -70,36 +71,42 @@ pub(crate) async fn check_files(
     files: &dyn Files,
     known: &Known,
 ) -> Result<Snapshot, VerifyError> {
-    let named = files_of(&snapshot.ledger, snapshot.kept.as_ref());
-    if BTreeSet::from_iter(&named) != BTreeSet::from_iter(listed) {
+    let referenced = files_of(&snapshot.ledger, snapshot.kept.as_ref());
+    if BTreeSet::from_iter(&referenced) != BTreeSet::from_iter(listed) {
         return Err(VerifyError::Invalid(
             "its files are not those that its state refers to".to_owned(),
         ));
     }
+
     let sets = FileSet::all(&snapshot.ledger);
+    // The checks run in the background, so they share the ledger until the snapshot takes it back.
     let ledger = Arc::new(RwLock::new(snapshot.ledger));
-    for (first, set) in sets {
-        if known.sets.get(&first) != Some(&set) {
-            let contents = read(&set, files).await?;
+    for (first_epoch, set) in sets {
+        if known.sets.get(&first_epoch) != Some(&set) {
+            let contents = read_set(&set, files).await?;
             let ledger = Arc::clone(&ledger);
-            let describe =
-                move |error: io::Error| format!("the archive files that begin with epoch {first}: {error}");
+            let describe = move |error: io::Error| {
+                format!("the archive files that begin with epoch {first_epoch}: {error}")
+            };
             run_check(move || set.check(&ledger, &contents).map_err(describe)).await?;
         }
     }
     snapshot.ledger = std::mem::take(&mut *ledger.write());
+
     if let Some(kept) = &snapshot.kept {
         check_chunks(kept, files, &known.kept).await?;
     }
     Ok(snapshot)
 }
 
+/// Checks the chunks of a kept log, except those that this node's own log, `known`, has too.
 async fn check_chunks(kept: &Contents, files: &dyn Files, known: &Contents) -> Result<(), VerifyError> {
     for (number, chunk) in kept.chunks.iter().enumerate() {
         let expected = kept.digest_of(chunk);
         if known.chunks.get(number) == Some(chunk) && known.digest_of(chunk) == expected {
             continue;
         }
+
         let content = files.content(chunk).await?;
         let found = run_check(move || Ok(chunk_digest(&content).ok())).await?;
         if found.is_none() || found != expected || chunk.name != chunk_name(number, &chunk.digest) {
@@ -119,16 +126,20 @@ pub(crate) async fn add_digests(
 ) -> io::Result<()> {
     let sets = {
         let ledger = status::read_async(ledger).await;
-        let any = ledger.epochs_without_digest().next();
-        any.map(|_| FileSet::all(&ledger)).unwrap_or_default()
+        if ledger.epochs_without_digest().next().is_some() {
+            FileSet::all(&ledger)
+        } else {
+            BTreeMap::new()
+        }
     };
     for set in sets.into_values() {
         if set.lacks_digests() {
-            let contents = read(&set, files).await?;
+            let contents = read_set(&set, files).await?;
             let ledger = Arc::clone(ledger);
             raft::spawn_background(Priority::Beside, move || set.add_digests(&ledger, &contents)).await??;
         }
     }
+
     let Some(kept) = kept else { return Ok(()) };
     let chunks = kept.lock().chunks_without_digest();
     for chunk in chunks {
@@ -139,7 +150,8 @@ pub(crate) async fn add_digests(
     Ok(())
 }
 
-async fn read(set: &FileSet, files: &dyn Files) -> io::Result<BTreeMap<Digest, Bytes>> {
+/// The contents of the files of a set, by their digests.
+async fn read_set(set: &FileSet, files: &dyn Files) -> io::Result<BTreeMap<Digest, Bytes>> {
     let mut contents = BTreeMap::new();
     for file in set.files() {
         contents.insert(file.digest, files.content(&attachment(file)).await?);

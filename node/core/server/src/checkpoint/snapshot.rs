@@ -25,11 +25,13 @@ impl Snapshot {
     pub(crate) fn decode(body: &[u8]) -> Result<Snapshot, String> {
         let (certificate, _) =
             Certificate::split(body).map_err(|error| format!("the snapshot's certificate: {error}"))?;
-        let (kept, ledger) =
+        let (kept, ledger_bytes) =
             Contents::split(body).map_err(|error| format!("the snapshot's kept log: {error}"))?;
+
+        // With a certificate, `check` compares the state with the signed digest, so no checksum is needed.
         let restored = match certificate {
-            Some(_) => Ledger::restore_unchecked(ledger),
-            None => Ledger::restore(ledger).map(|ledger| (ledger, DigestCache::default())),
+            Some(_) => Ledger::restore_unchecked(ledger_bytes),
+            None => Ledger::restore(ledger_bytes).map(|ledger| (ledger, DigestCache::default())),
         };
         let (ledger, digests) = restored.map_err(|error| error.to_string())?;
         Ok(Snapshot {
@@ -45,17 +47,18 @@ impl Snapshot {
         let ledger = &self.ledger;
         let genesis = anchor.genesis();
         let cluster = ledger.cluster();
-        let reached = ledger.applied();
+        let applied = ledger.applied();
         let index = position.index();
+
         if ledger.genesis().is_some_and(|own| own != genesis) {
             return Err(format!(
                 "the snapshot is of cluster {cluster}, not {}",
                 genesis.cluster()
             ));
         }
-        if reached != Some(index) {
+        if applied != Some(index) {
             return Err(format!(
-                "the snapshot's ledger has applied {reached:?}, not {index}"
+                "the snapshot's ledger has applied {applied:?}, not {index}"
             ));
         }
         // The signer relies on the indexes rising along the chain.
@@ -68,18 +71,20 @@ impl Snapshot {
         self.check_certificate(anchor, position)
     }
 
+    /// Checks that the voters signed exactly this state (docs/reference/rules.md, "Checkpoints").
     fn check_certificate(&self, anchor: &Anchor, position: &Position) -> Result<(), String> {
         let Some(certificate) = &self.certificate else {
             let is_required = anchor.genesis().rules() >= Some(RULES) || self.ledger.rules() >= RULES;
-            return if is_required {
-                Err(UNCERTIFIED.to_owned())
-            } else {
-                Ok(())
-            };
+            if is_required {
+                return Err(UNCERTIFIED.to_owned());
+            }
+            return Ok(());
         };
         self.check_signers(anchor, position)?;
+
         let state = State::capture(&self.ledger, self.kept.clone());
-        if state.map(|state| state.digest(&mut self.digests.clone())) != Some(certificate.digest) {
+        let digest = state.map(|state| state.digest(&mut self.digests.clone()));
+        if digest != Some(certificate.digest) {
             return Err("its state is not the one that the voters signed".to_owned());
         }
         self.ledger.check_derived().map_err(|error| error.to_string())
@@ -154,14 +159,14 @@ fn assemble(
     ledger: Captured,
     attachments: Vec<Attachment>,
 ) -> Capture {
-    let encode = move |give: &mut dyn FnMut(Bytes)| {
+    let encode = move |emit: &mut dyn FnMut(Bytes)| {
         if let Some(certificate) = &certificate {
-            give(certificate.to_prefix().into());
+            emit(certificate.to_prefix().into());
         }
         if let Some(kept) = kept {
-            give(kept.encode(certificate.is_some()).into());
+            emit(kept.encode(certificate.is_some()).into());
         }
-        ledger.encode(&mut |piece| give(piece.into()));
+        ledger.encode(&mut |piece| emit(piece.into()));
     };
     Capture {
         encode: Box::new(encode),

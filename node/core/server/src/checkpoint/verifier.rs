@@ -53,9 +53,16 @@ pub(crate) struct Verifier {
     disk: Arc<dyn Disk>,
     alarms: Alarms,
     /// Whether a peer has said that certificates are required. A forger must not be able to wait until that peer is down.
-    told: AtomicBool,
+    peer_requires_certificates: AtomicBool,
     /// The snapshot that was accepted last, so that installing it doesn't decode it again.
-    accepted: Mutex<Option<(Position, Bytes, Snapshot)>>,
+    accepted: Mutex<Option<Accepted>>,
+}
+
+/// A peer's snapshot that has passed all checks.
+struct Accepted {
+    position: Position,
+    body: Bytes,
+    snapshot: Snapshot,
 }
 
 impl Verifier {
@@ -72,7 +79,7 @@ impl Verifier {
             home,
             disk,
             alarms,
-            told: AtomicBool::new(false),
+            peer_requires_certificates: AtomicBool::new(false),
             accepted: Mutex::default(),
         }
     }
@@ -80,43 +87,62 @@ impl Verifier {
     /// Decodes and checks a snapshot on this node's disk, which is about to become its state.
     pub(crate) fn open(&self, body: &Bytes, position: &Position) -> Result<Snapshot, String> {
         let accepted = self.accepted.lock().take();
-        let snapshot = match accepted.filter(|accepted| accepted.0 == *position && accepted.1 == *body) {
-            Some((_, _, snapshot)) => snapshot,
+        let accepted = accepted.filter(|accepted| accepted.position == *position && accepted.body == *body);
+        let snapshot = match accepted {
+            Some(accepted) => accepted.snapshot,
             None => decode_and_check(&self.local.anchor, body, position).map_err(|why| {
                 format!("{why}. Replace this node with `gridseal member`, or recover the cluster")
             })?,
         };
-        // The signer may have signed, or may yet sign, newer blocks than the one that the offer was checked against.
+
+        self.raise_alarm_if_forked(&snapshot);
+        self.adopt_certificate(&snapshot, position.index());
+        Ok(snapshot)
+    }
+
+    /// Raises the alarm if the snapshot lacks this node's newest block. The signer may have signed, or may
+    /// yet sign, newer blocks than the one that the offer was checked against.
+    fn raise_alarm_if_forked(&self, snapshot: &Snapshot) {
         let head = self
             .local
             .ledger
             .read()
             .head()
             .map(|block| (block.header.index, block.digest));
-        if let Some((index, _)) =
-            head.filter(|(index, header)| lacks_block(&snapshot.ledger, *index, *header))
-        {
-            self.alarms.raise(index, format!("the installed snapshot is of another history: it lacks block {index}, which this node computed"));
+        let Some((index, header)) = head else { return };
+
+        if lacks_block(&snapshot.ledger, index, header) {
+            let reason = format!(
+                "the installed snapshot is of another history: it lacks block {index}, which this node computed"
+            );
+            self.alarms.raise(index, reason);
         }
-        if let Some(certificate) = &snapshot.certificate {
-            // Keep the certificate's signatures for peers that ask. This node adds none, because it didn't compute this state.
-            let keys = snapshot.ledger.node_keys().values();
-            let signed =
-                keys.filter_map(|key| Some((*key, (certificate.digest, *certificate.signatures.get(key)?))));
-            self.local
-                .checkpoints
-                .remember(position.index(), signed.collect());
-            self.local.checkpoints.set_certified(position.index());
-            *self.local.checkpoints.digests.lock() = snapshot.digests.clone();
-        }
-        Ok(snapshot)
+    }
+
+    /// Records a certified snapshot as this node's newest checkpoint.
+    fn adopt_certificate(&self, snapshot: &Snapshot, index: u64) {
+        let Some(certificate) = &snapshot.certificate else {
+            return;
+        };
+        let checkpoints = &self.local.checkpoints;
+
+        // Keep the certificate's signatures for peers that ask. This node adds none, because it didn't
+        // compute this state.
+        let signatures = snapshot.ledger.node_keys().values().filter_map(|key| {
+            let signature = certificate.signatures.get(key)?;
+            Some((*key, (certificate.digest, *signature)))
+        });
+        checkpoints.remember(index, signatures.collect());
+
+        checkpoints.set_certified(index);
+        *checkpoints.digests.lock() = snapshot.digests.clone();
     }
 
     /// Frees an accepted snapshot that the log has overtaken.
     pub(crate) fn applied(&self, index: Option<u64>) {
         self.accepted
             .lock()
-            .take_if(|accepted| Some(accepted.0.index()) <= index);
+            .take_if(|accepted| Some(accepted.position.index()) <= index);
     }
 
     /// Checks a peer's snapshot against what this node's own state adds to the genesis, and then its files.
@@ -125,6 +151,8 @@ impl Verifier {
             self.check_history(&snapshot, offer.sender).await?;
             return Ok(snapshot);
         }
+
+        // What this node's ledger adds to the anchor holds only for checkpoints after its last entry.
         let (anchor, sets) = {
             let own = status::read_async(&self.local.ledger).await;
             if own.applied() >= Some(offer.position.index()) {
@@ -136,6 +164,7 @@ impl Verifier {
             .check_signers(&anchor, offer.position)
             .map_err(VerifyError::Invalid)?;
         self.check_history(&snapshot, offer.sender).await?;
+
         let kept = self
             .local
             .kept_log
@@ -152,6 +181,7 @@ impl Verifier {
         let Some(last) = last.filter(|last| lacks_block(&snapshot.ledger, last.index, last.header)) else {
             return Ok(());
         };
+
         let why = format!(
             "it is of another history, without block {}, which this node signed",
             last.index
@@ -167,15 +197,18 @@ impl Verifier {
 
     /// Whether the cluster has adopted rules 4. A new member doesn't know, nor does a node that was down then, so they ask the others.
     async fn requires_certificates(&self, sender: NodeId) -> io::Result<bool> {
-        if self.local.checkpoints.is_required() || self.told.load(Ordering::Relaxed) {
+        if self.local.checkpoints.is_required() || self.peer_requires_certificates.load(Ordering::Relaxed) {
             return Ok(true);
         }
+
         if let Some(home) = &self.home {
             match home.open(CERTIFIED_ONLY, false).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                opened => return opened.map(|_| true),
+                Err(error) => return Err(error),
+                Ok(_) => return Ok(true),
             }
         }
+
         let replica = &self
             .local
             .replica()
@@ -189,8 +222,10 @@ impl Verifier {
                 .map(|node| ask(replica, node, Request::RequiresCertificates)),
         )
         .await;
+
         let is_required = answers.contains(&Some(Response::RequiresCertificates(true)));
-        self.told.fetch_or(is_required, Ordering::Relaxed);
+        self.peer_requires_certificates
+            .fetch_or(is_required, Ordering::Relaxed);
         Ok(is_required)
     }
 }
@@ -201,10 +236,16 @@ impl SnapshotVerifier for Verifier {
             let local = Arc::clone(&self.local);
             let body = offer.body.clone();
             let position = offer.position.clone();
+
             // First verify the snapshot from the genesis alone, as the next restart will.
             let snapshot = run_check(move || decode_and_check(&local.anchor, &body, &position)).await?;
             let snapshot = self.check_offer(snapshot, offer).await?;
-            *self.accepted.lock() = Some((offer.position.clone(), offer.body.clone(), snapshot));
+
+            *self.accepted.lock() = Some(Accepted {
+                position: offer.position.clone(),
+                body: offer.body.clone(),
+                snapshot,
+            });
             Ok(())
         })
     }
@@ -213,9 +254,10 @@ impl SnapshotVerifier for Verifier {
         self.local.checkpoints.refused(self.local.node, sender, reason);
     }
 
+    /// Once certificates are required, peers would refuse a snapshot from before the first certified one.
     fn may_send(&self, index: u64) -> bool {
-        let first = self.local.checkpoints.progress.lock().first_certified;
-        !self.local.checkpoints.is_required() || first.is_some_and(|first| first <= index)
+        let first_certified = self.local.checkpoints.progress.lock().first_certified;
+        !self.local.checkpoints.is_required() || first_certified.is_some_and(|first| first <= index)
     }
 }
 
