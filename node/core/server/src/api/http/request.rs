@@ -60,7 +60,7 @@ impl ApiRequest {
         let consistency = Consistency::take(&mut fields)?;
 
         // The parsed size is known only once the body is decompressed. The first permit is released before
-        // the second is requested, so that requests don't wait for each other's memory.
+        // the second is requested, or requests could each hold memory while waiting for the others'.
         let announced_bytes = body::announced(&body, limits.body_bytes);
         let receiving_permit = state.budget.acquire_timeout(announced_bytes).await?;
         let body = body::read(body, limits.body_bytes, &parts.headers).await?;

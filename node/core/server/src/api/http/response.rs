@@ -104,7 +104,7 @@ impl ApiResponse {
     /// Builds the HTTP response once its first chunks exist.
     ///
     /// A write that `has_taken_effect` waits for memory without a timeout, because the error `busy` would
-    /// tell its client that it had none.
+    /// tell its client that nothing was changed.
     pub(crate) async fn respond(
         self,
         budget: &MemoryBudget,
