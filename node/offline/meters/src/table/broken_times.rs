@@ -1,6 +1,6 @@
 //! Rows of values at the top of a table whose times are lost, as where a spreadsheet has written `########`.
 
-use super::header::{cell, said};
+use super::header::{cell, filled_cells};
 use super::lookahead::Lookahead;
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, is_number, is_present};
@@ -9,6 +9,9 @@ use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
 use crate::input::csv::Row;
 use crate::layout::{Sample, has_day_columns, is_stamp};
+
+/// A number above this multiple of its column's largest sampled value is a sum or an id.
+const MAX_VALUE_RATIO: f64 = 2.0;
 
 /// Whether a cell is what programs write for a time that they can't show: `########`, `#VALUE!`, `Invalid Date`.
 fn is_error(cell: &str) -> bool {
@@ -26,22 +29,24 @@ fn has_number(row: &Row) -> bool {
 ///
 /// A single row counts only if its time is an error, since it may hold sums or ids instead.
 pub(super) fn stamp_below(row: &Row, next: &Row, rows: &mut Lookahead<'_>) -> Result<Option<usize>, Error> {
-    if !has_number(next) || said(row) == 0 || has_number(row) && !has_day_columns(&row.cells) {
+    if !has_number(next) || filled_cells(row) == 0 || has_number(row) && !has_day_columns(&row.cells) {
         return Ok(None);
     }
+
     let is_time =
         |column: &usize| is_error(cell(next, *column)) || Heading::read(cell(row, *column)).is_time();
-    let mut lost = (0..next.cells.len())
+    let mut texts = (0..next.cells.len())
         .filter(|column| !is_stamp(cell(next, *column)) && !is_number(cell(next, *column)));
-    let Some(column) = lost.clone().find(is_time).or_else(|| lost.next()) else {
+    let Some(column) = texts.clone().find(is_time).or_else(|| texts.next()) else {
         return Ok(None);
     };
+
     let has_date = |row: &Row| {
         let mut cells = row.cells.iter();
         cells.any(|cell| ParsedTime::parse(cell, None).is_some_and(|time| time.date.is_some()))
     };
     let first = cell(next, column);
-    let mut count = 0;
+    let mut lost_rows = 0;
     let mut has_time = false;
     rows.scan(|below| {
         if below.sheet.is_some() || below.is_empty() {
@@ -52,29 +57,36 @@ pub(super) fn stamp_below(row: &Row, next: &Row, rows: &mut Lookahead<'_>) -> Re
         let is_lost = !is_stamp(text)
             && has_number(below)
             && (is_error(text) || (text == first || !is_present(text)) && !has_date(below));
-        count += usize::from(is_lost);
+        lost_rows += usize::from(is_lost);
         is_lost
     })?;
-    Ok((has_time && (count > 1 || count == 1 && is_error(first))).then_some(column))
+
+    let has_lost_times = lost_rows > 1 || lost_rows == 1 && is_error(first);
+    Ok((has_time && has_lost_times).then_some(column))
 }
 
-/// The rows among those above a table's first time that seem to have values. The last of them is `last`.
-pub(super) fn with_values<'a>(
-    (above, last): (&'a [Row], &'a Row),
+/// The rows above a table's first time that seem to have values, from the bottom up. `last` is the lowest
+/// row.
+pub(super) fn with_values(
+    above: &[Row],
+    last: &Row,
     heading: &Row,
-    stamp: usize,
+    stamp_column: usize,
     sample: &Sample,
-) -> Vec<&'a Row> {
+) -> Vec<Row> {
     let number = |cell: &str| Some(Decimal::parse(cell, DecimalMark::in_cell(cell))?.lossy().abs());
-    // Sums and ids are far larger than values.
     let is_like_values = |(column, text): (usize, &String)| {
         let mut values = sample.rows.iter().filter_map(|row| number(row.get(column)?));
-        number(text).is_none_or(|own| values.any(|value| own <= 2.0 * value))
+        number(text).is_none_or(|own| values.any(|value| own <= MAX_VALUE_RATIO * value))
     };
     let is_unlabelled = heading.line < last.line
-        && !is_present(cell(last, stamp))
+        && !is_present(cell(last, stamp_column))
         && last.cells.iter().enumerate().all(is_like_values);
-    let is_lost = |row: &&Row| is_error(cell(row, stamp)) || row.line == last.line && is_unlabelled;
+
+    let is_lost = |row: &&Row| is_error(cell(row, stamp_column)) || row.line == last.line && is_unlabelled;
     let rows = std::iter::once(last).chain(above.iter().rev());
-    rows.take_while(|row| has_number(row)).filter(is_lost).collect()
+    rows.take_while(|row| has_number(row))
+        .filter(is_lost)
+        .cloned()
+        .collect()
 }

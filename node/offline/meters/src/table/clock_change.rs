@@ -1,14 +1,17 @@
 //! Finds the values in the hours that a clock change skips or repeats.
+//!
+//! They show whether a file has summer time ("Years without summer time" in `docs/reference/meter-files.md`).
 
 use std::collections::BTreeSet;
 
-use jiff::civil::{Date, DateTime};
+use jiff::civil::DateTime;
 
 use crate::base::timestamp::{IntervalLabel, Moment, at};
 use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::output::summer_time::SkippedHour;
-use crate::table::stamp::{DAY, Stamp, seconds_of, start_by_new_clock};
+use crate::table::stamp::{Stamp, first_instant, second_before, start_by_new_clock};
+use crate::table::time_span::{DAY, Day};
 
 /// One register's times at the clock changes.
 #[derive(Default)]
@@ -39,7 +42,7 @@ impl ClockChanges {
             ),
             _ => return,
         };
-        let Some(just_before) = at(local.date(), seconds_of(local) - 1) else {
+        let Some(just_before) = second_before(local) else {
             return;
         };
 
@@ -55,31 +58,25 @@ impl ClockChanges {
             let other = self.spring.replace(local);
             is_skipped = other.is_some_and(|other| other != local && other.year() == local.year());
         }
-        if is_skipped && let Some(seconds) = clock.seconds(local, false) {
+        if is_skipped && let Some(seconds) = first_instant(clock, local) {
             note_skipped(line, seconds - DAY, layout, report);
         }
     }
 }
 
 /// Looks at a value of a table that numbers the intervals of each day. It ends `elapsed` seconds after midnight.
-pub(super) fn observe_numbered(
-    line: u64,
-    (day, midnight): (Date, i64),
-    elapsed: i64,
-    layout: &Layout,
-    report: &mut Report,
-) {
+pub(super) fn observe_numbered(line: u64, day: Day, elapsed: i64, layout: &Layout, report: &mut Report) {
     if elapsed <= SHORTEST_DAY {
         return;
     }
-    let Some(next_midnight) = at(day, DAY).and_then(|end| layout.clock.seconds(end, false)) else {
+    let Some(next_midnight) = at(day.date, DAY).and_then(|end| first_instant(&layout.clock, end)) else {
         return;
     };
 
-    let length = next_midnight - midnight;
+    let length = next_midnight - day.midnight;
     report.summer_time.repeats_hour |= length > DAY && elapsed > DAY;
     if length < DAY && elapsed > length {
-        note_skipped(line, midnight - DAY, layout, report);
+        note_skipped(line, day.midnight - DAY, layout, report);
     }
 }
 

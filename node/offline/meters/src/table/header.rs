@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::advice::Advice;
-use crate::base::decision::Point;
 use crate::base::error::Error;
-use crate::base::key::Key;
 use crate::base::number::{is_filled, is_number};
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
@@ -16,24 +13,48 @@ use crate::input::csv::Row;
 use crate::input::time_format;
 use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
 use crate::options::{Column, Options};
-use crate::saved::{Layout, OPEN_OFFSET};
+use crate::saved::OPEN_OFFSET;
 
+/// In a row of units, a column of values may have an unknown one of up to this many characters: `m3/h`.
+const MAX_UNIT_CHARS: usize = 5;
+/// The names of the columns are at most this many rows above their units.
+const MAX_ROWS_TO_NAMES: usize = 4;
+/// The directions of the columns are at most this many rows above their names.
+const MAX_ROWS_TO_DIRECTIONS: usize = 2;
+/// The letters of formats of dates and times, in English and German: `dd.MM.yyyy HH:mm`, `TT.MM.JJJJ`.
+const FORMAT_LETTERS: &str = "dDmMyYhHsSTJ";
+
+/// A cell's trimmed text; empty if the cell is missing or not filled.
 pub(super) fn cell(row: &Row, column: usize) -> &str {
     row.cells
         .get(column)
         .map_or("", |cell| if is_filled(cell) { cell.trim() } else { "" })
 }
 
-pub(super) fn said(row: &Row) -> usize {
+pub(super) fn filled_cells(row: &Row) -> usize {
     row.cells.iter().filter(|cell| is_filled(cell)).count()
+}
+
+/// The number of columns up to the last filled cell.
+pub(super) fn filled_width(cells: &[String]) -> usize {
+    cells
+        .iter()
+        .rposition(|cell| is_filled(cell))
+        .map_or(0, |last| last + 1)
+}
+
+/// Whether any of these columns has a heading in `row` that implies a direction.
+fn names_flow(row: &Row, columns: &[usize]) -> bool {
+    columns
+        .iter()
+        .any(|column| Heading::read(cell(row, *column)).flow().is_some())
 }
 
 /// The first column in which `next` has a date or a time and `row` has none: `row` may be the last row of a heading.
 pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
+    let has_time = |column: &usize| ParsedTime::parse(cell(next, *column), None).is_some();
+    let columns: Vec<usize> = (0..next.cells.len()).filter(has_time).collect();
     // A long number may be an id, so it counts only if nothing else is there.
-    let columns =
-        (0..next.cells.len()).filter(|column| ParsedTime::parse(cell(next, *column), None).is_some());
-    let columns: Vec<usize> = columns.collect();
     let column = columns
         .iter()
         .find(|column| !is_number(cell(next, **column)))
@@ -41,97 +62,24 @@ pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
     (!is_stamp(cell(row, *column)) && !is_of_day_columns(next, *column)).then_some(*column)
 }
 
-/// Whether a row that seems to have a time in column `stamp` is the heading of a table with a column for each time of day.
-pub(super) fn is_of_day_columns(row: &Row, stamp: usize) -> bool {
-    ParsedTime::parse(cell(row, stamp), None).is_none_or(|time| time.date.is_none())
+/// Whether a row that seems to have a time in `stamp_column` is the heading of a table with a column for each
+/// time of day.
+pub(super) fn is_of_day_columns(row: &Row, stamp_column: usize) -> bool {
+    ParsedTime::parse(cell(row, stamp_column), None).is_none_or(|time| time.date.is_none())
         && has_day_columns(&row.cells)
 }
 
 /// Whether a row among values begins another table, and is no remark or sum.
-pub(super) fn is_heading(row: &Row, stamp: usize) -> bool {
-    let is_telling = |cell: &String| {
+pub(super) fn is_heading(row: &Row, stamp_column: usize) -> bool {
+    let names_time_or_energy = |cell: &String| {
         let heading = Heading::read(cell);
         heading.is_time() || heading.may_be_energy()
     };
     let has_numbers = row.cells.iter().any(|cell| is_number(cell));
-    let has_names = cell(row, stamp).is_empty() && said(row) > 1;
-    said(row) > 1
-        && (has_day_columns(&row.cells) || !has_numbers && (has_names || row.cells.iter().any(is_telling)))
-}
-
-/// If two rows are values, a heading for them and the column of their dates, or the question that stands in for a heading.
-pub(super) fn substitute(row: &Row, next: &Row, given: &Layout) -> Option<Result<(Row, usize), Error>> {
-    let options = &given.options;
-    let columns = || 0..row.cells.len();
-    let has_date = |column: &usize| {
-        [row, next]
-            .iter()
-            .all(|row| ParsedTime::parse(cell(row, *column), None).is_some_and(|time| time.date.is_some()))
-    };
-    let stamp = columns()
-        .filter(has_date)
-        .min_by_key(|column| is_number(cell(row, *column)))?;
-    let numeric = columns().filter(|column| {
-        *column != stamp && (is_number(cell(row, *column)) || is_number(cell(next, *column)))
-    });
-    let numbers = numeric.clone().count();
-    let mut cells: Vec<String> = columns().map(|column| format!("column {}", column + 1)).collect();
-    let is_listed = options.lists_values() && options.fits(&cells);
-    if numbers == 0 {
-        return None;
-    } else if !is_listed && (numbers > 1 || options.unit.is_none() || options.flow.is_none()) {
-        // Ids are long, flags are short, and neither changes often.
-        let likeliest = numeric.clone().rev().max_by_key(|column| {
-            let own = cell(row, *column);
-            let below = cell(next, *column);
-            let has_fraction = own.contains([',', '.']);
-            (
-                has_fraction || own.len() < 8,
-                own.len().max(below.len()) > 1,
-                own != below,
-                has_fraction,
-            )
-        })?;
-        let point = Point::Columns(numeric.clone().map(|column| cells[column].clone()).collect());
-        let examples: Vec<String> = numeric
-            .take(8)
-            .map(|column| format!("{} has {}", cells[column], cell(row, column)))
-            .collect();
-        let mut advice = Advice::layout(format!(
-            "columns = {{ \"column {}\" = {{ unit = \"?\", flow = \"?\" }} }}",
-            likeliest + 1
-        ));
-        if numbers == 1 {
-            let flags = Advice::set(Key::Unit, "kWh").then(" and ", Advice::set(Key::Flow, "drawn"));
-            advice = flags.then(" or the like, or ", advice);
-        }
-        let finding = format!(
-            "line {}: the table has no heading, so its columns are called \"column 1\" and so on ({})",
-            row.line,
-            examples.join(", ")
-        );
-        if given.series_period.is_some() {
-            return Some(Err(Error::Unreadable(format!(
-                "{finding}; write such a name as `column`"
-            ))));
-        }
-        return Some(Err(Error::ask(point, finding, advice)));
-    }
-    // One row ends where the next begins.
-    let is_start = |column: &usize| {
-        let end = cell(row, column + 1);
-        end.contains(':') && end == cell(next, *column) && end != cell(row, *column)
-    };
-    let ends = columns()
-        .find(is_start)
-        .into_iter()
-        .flat_map(|start| [(start, "start"), (start + 1, "end")]);
-    for (column, name) in std::iter::once((stamp, "time")).chain(ends) {
-        if options.column(&cells[column]).is_none() {
-            name.clone_into(&mut cells[column]);
-        }
-    }
-    Some(Ok((Row { cells, ..row.clone() }, stamp)))
+    let has_names = cell(row, stamp_column).is_empty() && filled_cells(row) > 1;
+    filled_cells(row) > 1
+        && (has_day_columns(&row.cells)
+            || !has_numbers && (has_names || row.cells.iter().any(names_time_or_energy)))
 }
 
 /// If `row` is a heading with a time, the error that names the cell below it.
@@ -140,6 +88,7 @@ pub(super) fn unreadable_time(row: &Row, next: &Row, options: &Options) -> Optio
     let column = (0..row.cells.len()).filter(has_digits).find(|column| {
         Heading::read(cell(row, *column)).is_time() || time_format::of_month(cell(next, *column)).is_some()
     })?;
+
     let advice = match (cell(next, column), time_format::of_month(cell(next, column))) {
         (_, Some(format)) => format!(", such as {format:?} for months"),
         ("0" | "1", None) => ", or `first_day` and `step_minutes` if it only counts the rows".to_owned(),
@@ -150,6 +99,7 @@ pub(super) fn unreadable_time(row: &Row, next: &Row, options: &Options) -> Optio
         cell(next, column),
         cell(row, column)
     );
+
     let has_values = row
         .cells
         .iter()
@@ -163,7 +113,7 @@ pub(super) struct Header<'a> {
     pub(super) above: &'a [Row],
     pub(super) last: &'a Row,
     /// The column of dates or times.
-    pub(super) stamp: usize,
+    pub(super) stamp_column: usize,
     pub(super) sample: &'a Sample,
 }
 
@@ -171,52 +121,56 @@ impl Header<'_> {
     /// The heading as one row. Names of meters above groups of columns go into `title`.
     pub(super) fn compose(&self, title: &mut Title, options: &Options) -> Row {
         let values = self.value_columns();
-        let has_units = self.is_of_units(&values);
+        let has_units = self.ends_with_units(&values);
         let with_units = |names: &Row| self.join(names, self.last, &values);
-        let upper = self
-            .above
-            .iter()
-            .rev()
-            .map(|row| if has_units { with_units(row) } else { row.clone() });
+
+        // A row that the user's layout or a known one describes needs no guessing.
+        let rows_above =
+            (self.above.iter().rev()).map(|row| if has_units { with_units(row) } else { row.clone() });
         let is_described = |row: &Row| options.fits(&row.cells) || known::find(&row.cells).is_some();
-        let described = std::iter::once(self.last.clone()).chain(upper).find(is_described);
+        let described = std::iter::once(self.last.clone())
+            .chain(rows_above)
+            .find(is_described);
         let heading = described.unwrap_or_else(|| {
             let heading = if has_units {
-                self.names(&values).map(with_units)
+                self.names_above_units(&values).map(with_units)
             } else {
-                self.above_sums(&values).cloned()
+                self.names_above_sums(&values).cloned()
             };
             self.with_directions(heading.unwrap_or_else(|| self.last.clone()), &values)
         });
+
         self.name_groups(&heading, &values, title);
         heading
     }
 
     /// Where the rows have more cells than a heading, moves it right by up to `offset` columns, and numbers those without a name.
     pub(super) fn widen(&self, heading: &mut Row, offset: u16) {
-        let width = |cells: &[String]| {
-            cells
-                .iter()
-                .rposition(|cell| is_filled(cell))
-                .map_or(0, |last| last + 1)
-        };
-        let named = width(&heading.cells);
-        let used = self.sample.rows.iter().map(|row| width(row)).max().unwrap_or(0);
-        if named < used {
-            let first_time = heading
-                .cells
-                .iter()
-                .position(|cell| Heading::read(cell).is_time());
-            let offset = match offset {
-                OPEN_OFFSET if first_time == Some(self.stamp) => 0,
-                _ => usize::from(offset).min(used - named),
-            };
-            let name = |column: usize| match column.checked_sub(offset).filter(|own| *own < named) {
-                Some(own) => heading.cells[own].clone(),
-                None => format!("column {}", column + 1),
-            };
-            heading.cells = (0..used).map(name).collect();
+        let named = filled_width(&heading.cells);
+        let used = self
+            .sample
+            .rows
+            .iter()
+            .map(|row| filled_width(row))
+            .max()
+            .unwrap_or(0);
+        if used <= named {
+            return;
         }
+
+        let first_time = heading
+            .cells
+            .iter()
+            .position(|cell| Heading::read(cell).is_time());
+        let offset = match offset {
+            OPEN_OFFSET if first_time == Some(self.stamp_column) => 0,
+            _ => usize::from(offset).min(used - named),
+        };
+        let name = |column: usize| match column.checked_sub(offset).filter(|own| *own < named) {
+            Some(own) => heading.cells[own].clone(),
+            None => format!("column {}", column + 1),
+        };
+        heading.cells = (0..used).map(name).collect();
     }
 
     /// The texts that may state the unit of the listed column: its heading, columns of units, the cells around its heading, and titles.
@@ -227,17 +181,21 @@ impl Header<'_> {
         else {
             return Vec::new();
         };
+
+        // Of several columns of units, the nearest on the right counts, or else the nearest on the left.
         let has_units = |column: &usize| {
             let name = Heading::read(cell(heading, *column));
             name.is_unit() || name.is("currency") || name.is("wahrung")
         };
-        let units = columns()
+        let unit_column = columns()
             .filter(has_units)
             .min_by_key(|column| (*column < own, column.abs_diff(own)));
-        let unit = units.and_then(|column| self.sample.rows.first()?.get(column).cloned());
+        let unit = unit_column.and_then(|column| self.sample.rows.first()?.get(column).cloned());
+
         let rows = std::iter::once(self.last).chain(self.above.iter().rev());
         let around = rows.map(|row| {
-            if said(row) <= 2 && row.line < heading.line {
+            let is_title = filled_cells(row) <= 2 && row.line < heading.line;
+            if is_title {
                 row.cells.join(" ")
             } else {
                 cell(row, own).to_owned()
@@ -252,65 +210,68 @@ impl Header<'_> {
     fn value_columns(&self) -> Vec<usize> {
         let has_number = |column: &usize| {
             let mut cells = self.sample.rows.iter().filter_map(|row| row.get(*column));
-            *column != self.stamp && cells.any(|cell| is_number(cell))
+            *column != self.stamp_column && cells.any(|cell| is_number(cell))
         };
         (0..self.sample.width()).filter(has_number).collect()
     }
 
     /// Whether the last row has only units and formats: `[dd.MM.yyyy HH:mm],[Wh],[Wh]`.
-    fn is_of_units(&self, values: &[usize]) -> bool {
+    fn ends_with_units(&self, values: &[usize]) -> bool {
         let has_unit =
             |cell: &str| matches!(&words(cell)[..], [word] if unit(word).or(watt_seconds(cell)).is_some());
         let is_format = |cell: &str| {
             let mut letters = cell.chars().filter(|c| c.is_alphabetic()).peekable();
             cell.starts_with(['[', '('])
-                || letters.peek().is_some() && letters.all(|c| "dDmMyYhHsSTJ".contains(c))
+                || letters.peek().is_some() && letters.all(|c| FORMAT_LETTERS.contains(c))
         };
+
         let mut cells = (0..self.last.cells.len()).map(|column| (column, cell(self.last, column)));
         cells.clone().any(|(_, cell)| has_unit(cell))
             && cells.all(|(column, cell)| {
-                let is_other_unit = values.contains(&column) && cell.chars().count() <= 5;
+                let is_other_unit = values.contains(&column) && cell.chars().count() <= MAX_UNIT_CHARS;
                 cell.is_empty() || has_unit(cell) || is_format(cell) || is_other_unit
             })
     }
 
     /// The row that names the columns whose units are in the last row.
-    fn names(&self, values: &[usize]) -> Option<&Row> {
-        let near = || self.above.iter().rev().take(4);
-        let has_flow = |row: &&Row| {
-            values
-                .iter()
-                .any(|column| Heading::read(cell(row, *column)).flow().is_some())
-        };
+    fn names_above_units(&self, values: &[usize]) -> Option<&Row> {
         let previous = self.above.last()?;
-        if said(previous) == said(self.last) && !cell(previous, self.stamp).is_empty() {
+        if filled_cells(previous) == filled_cells(self.last) && !cell(previous, self.stamp_column).is_empty()
+        {
             return Some(previous);
         }
-        let is_names =
-            |row: &&Row| self.is_part(row) && values.iter().any(|column| !cell(row, *column).is_empty());
-        near()
+
+        let is_names = |row: &&Row| {
+            self.belongs_to_heading(row) && values.iter().any(|column| !cell(row, *column).is_empty())
+        };
+        let nearby = self.above.iter().rev().take(MAX_ROWS_TO_NAMES);
+        nearby
             .filter(is_names)
-            .find(has_flow)
+            .find(|row| names_flow(row, values))
             .or(Some(previous).filter(is_names))
     }
 
     /// Whether a row belongs to the heading, and is no `key; value` of the title.
-    fn is_part(&self, row: &Row) -> bool {
-        let first = cell(row, self.stamp);
-        first.is_empty() || Heading::read(first).is_time() || cell(self.last, self.stamp).is_empty()
+    fn belongs_to_heading(&self, row: &Row) -> bool {
+        let first = cell(row, self.stamp_column);
+        first.is_empty() || Heading::read(first).is_time() || cell(self.last, self.stamp_column).is_empty()
     }
 
     /// The heading above, if the last row has the sums of the columns.
-    fn above_sums(&self, values: &[usize]) -> Option<&Row> {
+    fn names_above_sums(&self, values: &[usize]) -> Option<&Row> {
         let numbers = values
             .iter()
             .filter(|column| is_number(cell(self.last, **column)))
             .count();
-        let first = Heading::read(cell(self.last, self.stamp));
+        let first = Heading::read(cell(self.last, self.stamp_column));
         let is_sums = numbers * 2 > values.len()
             && !first.is_time()
             && !first.is_meter()
             && !has_day_columns(&self.last.cells);
+        if !is_sums {
+            return None;
+        }
+
         let is_names = |row: &&Row| {
             let named = values
                 .iter()
@@ -318,35 +279,33 @@ impl Header<'_> {
             let is_energy = |column: &usize| Heading::read(cell(row, *column)).may_be_energy();
             named.count() * 2 > values.len() && (first.is_total() || values.iter().any(is_energy))
         };
-        self.above.iter().rev().find(is_names).filter(|_| is_sums)
+        self.above.iter().rev().find(is_names)
     }
 
     /// Adds the directions of a row above: `Bezug;;Einspeisung;` over `HT;NT;HT;NT`.
-    fn with_directions(&self, heading: Row, values: &[usize]) -> Row {
-        let has_flow = |row: &Row| {
-            values
-                .iter()
-                .any(|column| Heading::read(cell(row, *column)).flow().is_some())
-        };
+    fn with_directions(&self, mut heading: Row, values: &[usize]) -> Row {
         let line = heading.line;
-        let above = self.above.iter().rev().filter(|row| row.line < line).take(2);
+        let above = self
+            .above
+            .iter()
+            .rev()
+            .filter(|row| row.line < line)
+            .take(MAX_ROWS_TO_DIRECTIONS);
         // `Exported: 1 June` names no direction.
-        let is_remark =
-            |row: &Row| said(row) == 1 && (cell(row, 0).starts_with('#') || cell(row, 0).contains(": "));
-        let mut above = above.filter(|row| self.is_part(row) && !is_remark(row));
-        if has_flow(&heading) {
-            // The times may be named a row further up.
-            let mut heading = heading;
-            if let (Some(upper), "") = (above.next(), cell(&heading, self.stamp)) {
-                let blank = (0..heading.cells.len()).filter(|column| !values.contains(column));
-                for column in blank.filter(|column| Heading::read(cell(upper, *column)).is_time()) {
-                    if !is_filled(&heading.cells[column]) {
-                        heading.cells[column] = cell(upper, column).to_owned();
-                    }
-                }
+        let is_remark = |row: &Row| {
+            filled_cells(row) == 1 && (cell(row, 0).starts_with('#') || cell(row, 0).contains(": "))
+        };
+        let mut above = above.filter(|row| self.belongs_to_heading(row) && !is_remark(row));
+
+        if names_flow(&heading, values) {
+            if let Some(upper) = above.next()
+                && cell(&heading, self.stamp_column).is_empty()
+            {
+                copy_time_names(upper, &mut heading, values);
             }
             return heading;
         }
+
         let has_direction = |row: &&Row| {
             values
                 .iter()
@@ -360,10 +319,10 @@ impl Header<'_> {
 
     /// Two rows as one. A merged cell of the upper row is empty after its first column.
     fn join(&self, upper: &Row, lower: &Row, values: &[usize]) -> Row {
-        let spread = spread(upper, self.stamp);
+        let merged = merged_cells(upper, Some(self.stamp_column));
         let cells = (0..upper.cells.len().max(lower.cells.len())).map(|column| {
             let name = if values.contains(&column) && !cell(lower, column).is_empty() {
-                spread(column)
+                merged(column)
             } else {
                 cell(upper, column)
             };
@@ -387,19 +346,23 @@ impl Header<'_> {
         {
             return;
         }
+
+        // A row names the groups if it tells all columns with the same heading apart.
         let names_of = |row: &Row| {
-            let spread = spread(row, usize::MAX);
-            let names: Vec<String> = values.iter().map(|column| clean(spread(*column))).collect();
+            let merged = merged_cells(row, None);
+            let names: Vec<String> = values.iter().map(|column| clean(merged(*column))).collect();
             let pairs: BTreeSet<_> = names
                 .iter()
                 .zip(values.iter().map(|column| cell(heading, *column)))
                 .collect();
             let is_name = |name: &String| {
                 let name = Heading::read(name);
-                !name.label.is_empty() | name.meter.is_some() && !name.is_resolution() && !name.is_time()
+                (!name.label.is_empty() || name.meter.is_some()) && !name.is_resolution() && !name.is_time()
             };
             (pairs.len() == values.len() && names.iter().all(is_name)).then_some(names)
         };
+
+        // A row with ids of metering points is preferred to the nearest row.
         let found: Vec<Vec<String>> = self.above.iter().rev().filter_map(names_of).collect();
         let ids = found
             .iter()
@@ -410,17 +373,27 @@ impl Header<'_> {
     }
 }
 
+/// Fills the blanks of a heading with the names of the times, which may be a row further up.
+fn copy_time_names(upper: &Row, heading: &mut Row, values: &[usize]) {
+    for (column, own) in heading.cells.iter_mut().enumerate() {
+        let name = cell(upper, column);
+        if !values.contains(&column) && Heading::read(name).is_time() && !is_filled(own) {
+            name.clone_into(own);
+        }
+    }
+}
+
 /// For each column, the nearest text at or left of it, other than that in column `except`.
-fn spread<'a>(row: &'a Row, except: usize) -> impl Fn(usize) -> &'a str {
+fn merged_cells<'a>(row: &'a Row, except: Option<usize>) -> impl Fn(usize) -> &'a str {
     let mut last = "";
-    let fill = |column: usize| {
+    let mut texts = Vec::with_capacity(row.cells.len());
+    for column in 0..row.cells.len() {
         last = match cell(row, column) {
-            _ if column == except => "",
+            _ if Some(column) == except => "",
             "" => last,
             text => text,
         };
-        last
-    };
-    let texts: Vec<&str> = (0..row.cells.len()).map(fill).collect();
+        texts.push(last);
+    }
     move |column| texts.get(column).or(texts.last()).copied().unwrap_or_default()
 }

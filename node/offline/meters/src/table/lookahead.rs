@@ -6,7 +6,7 @@ use crate::base::error::Error;
 use crate::input::csv::{RawRow, Row, Rows};
 
 /// Bytes of rows that are kept ahead at most. What a longer table shows later is checked as it is read.
-const WINDOW: usize = if cfg!(test) { 16 << 10 } else { 32 << 20 };
+const MAX_BYTES_AHEAD: usize = if cfg!(test) { 16 << 10 } else { 32 << 20 };
 
 /// A row in two allocations.
 struct Packed {
@@ -21,11 +21,13 @@ impl Packed {
     fn new(row: &Row) -> Self {
         let cells = &row.cells;
         let mut end = 0;
-        let advance = |cell: &String| {
+        let mut ends = Vec::with_capacity(cells.len());
+        for cell in cells {
             // The limits keep a row far below 4 GiB.
             end += u32::try_from(cell.len()).unwrap_or(0);
-            end
-        };
+            ends.push(end);
+        }
+
         Self {
             row: Row {
                 line: row.line,
@@ -33,7 +35,7 @@ impl Packed {
                 sheet: row.sheet.clone(),
             },
             text: cells.concat().into(),
-            ends: cells.iter().map(advance).collect(),
+            ends: ends.into(),
         }
     }
 
@@ -61,8 +63,8 @@ impl Packed {
 pub(super) struct Lookahead<'a> {
     rows: Rows<'a>,
     ahead: VecDeque<Packed>,
-    bytes: usize,
-    scanned: usize,
+    bytes_ahead: usize,
+    scanned_bytes: usize,
 }
 
 impl<'a> Lookahead<'a> {
@@ -70,15 +72,15 @@ impl<'a> Lookahead<'a> {
         Self {
             rows,
             ahead: VecDeque::new(),
-            bytes: 0,
-            scanned: 0,
+            bytes_ahead: 0,
+            scanned_bytes: 0,
         }
     }
 
     /// Takes the next row into `row`; `false` at the end.
     pub(super) fn next(&mut self, row: &mut Row) -> Result<bool, Error> {
         if let Some(packed) = self.ahead.pop_front() {
-            self.bytes -= packed.size();
+            self.bytes_ahead -= packed.size();
             packed.unpack(row);
             return Ok(true);
         }
@@ -99,42 +101,43 @@ impl<'a> Lookahead<'a> {
     /// Takes the row that [`Self::peek`] has shown. One of its cells must begin with a digit.
     pub(super) fn skip(&mut self) {
         match self.ahead.pop_front() {
-            Some(packed) => self.bytes -= packed.size(),
+            Some(packed) => self.bytes_ahead -= packed.size(),
             None => self.rows.skip(),
         }
     }
 
-    /// Makes a row the next one again.
+    /// Makes a row the next one again. It doesn't begin its sheet a second time.
     pub(super) fn put_back(&mut self, row: &Row) {
         let mut packed = Packed::new(row);
         packed.row.sheet = None;
-        self.bytes += packed.size();
+        self.bytes_ahead += packed.size();
         self.ahead.push_front(packed);
     }
 
     /// Bytes that all scans have visited so far.
-    pub(super) fn scanned(&self) -> usize {
-        self.scanned
+    pub(super) fn scanned_bytes(&self) -> usize {
+        self.scanned_bytes
     }
 
     /// Shows `visit` the coming rows until it returns `false`. Returns `false` if the window was full before that.
     pub(super) fn scan(&mut self, mut visit: impl FnMut(&Row) -> bool) -> Result<bool, Error> {
         let mut row = Row::default();
         for packed in &self.ahead {
-            self.scanned += packed.size();
+            self.scanned_bytes += packed.size();
             packed.unpack(&mut row);
             if !visit(&row) {
                 return Ok(true);
             }
         }
-        while self.bytes < WINDOW {
+
+        while self.bytes_ahead < MAX_BYTES_AHEAD {
             if !self.rows.read(&mut row)? {
                 return Ok(true);
             }
             let goes_on = visit(&row);
             let packed = Packed::new(&row);
-            self.bytes += packed.size();
-            self.scanned += packed.size();
+            self.bytes_ahead += packed.size();
+            self.scanned_bytes += packed.size();
             self.ahead.push_back(packed);
             if !goes_on {
                 return Ok(true);

@@ -1,25 +1,50 @@
 //! Reads the tables of a CSV file or workbook, among titles, sums and remarks.
 //!
-//! Each table is surveyed before its layout is decided. Numeric data that is not taken is listed in the report.
+//! A row that no open table takes may be the last row of a heading. If times follow it, [`survey`] samples
+//! the rows below, [`header`] composes the heading, and [`Layout::recognise`] decides what the columns mean.
+//! Then [`row`] parses each row into readings, a [`register`] turns them into amounts of energy with a span
+//! of time, and [`booking`] takes each energy once. Numeric data that is not taken is listed in the report.
+//!
+//! # The time step
+//!
+//! The *step* is the time that one value covers ("What a file states wins" in
+//! `docs/reference/meter-files.md`).
+//!
+//! 1. Each table has one step, [`Layout::step`], which `layout::interval` chooses before any row is booked.
+//!    In the common case it is the user's `step_minutes`, or else the most frequent distance between the
+//!    times of the table's first rows, which [`survey`] supplies.
+//! 2. A row that states its own length overrides it, with both ends of its interval ([`stamp::length`]) or in
+//!    a column of steps ([`row`]).
+//! 3. If rows have one time each and nothing states the step, a run of rows at the same new distance changes
+//!    it from there on (`register::pace`). The report lists that as an assumption, and for power it is a
+//!    question ([`acceptance`]). Any other wider distance is a gap.
+//! 4. `register::timing` fits a single value to its neighbour where a logger is a little early or late, and
+//!    to the calendar where the step is days or months.
+//!
+//! A counter's advance and a power under `hold` last from one row to the next, whatever the step is. The
+//! report names the shortest step among the file's tables of intervals.
 
+mod acceptance;
 pub(crate) mod booking;
 mod broken_times;
 mod clock_change;
 mod day_columns;
 mod header;
+mod headless;
 mod lookahead;
+mod outside;
 pub(crate) mod register;
 pub(crate) mod row;
 mod sheet_meters;
 mod stamp;
 mod survey;
+mod time_span;
 mod unread_shapes;
 
 use std::ops::Range;
 
-use crate::base::decision::{Reason, Strict};
+use crate::base::decision::Reason;
 use crate::base::error::Error;
-use crate::base::limits;
 use crate::base::number::{is_filled, is_number};
 use crate::heading::Heading;
 use crate::input::csv::{Row, Rows};
@@ -33,26 +58,42 @@ use crate::table::booking::Booking;
 use crate::table::row::RowReader;
 use header::Header;
 use lookahead::Lookahead;
+use outside::{MANY_ROWS, Outside, Strays};
 
-/// Rows above a table that are kept as possible parts of its heading.
-const MOST_ABOVE: usize = 24;
-/// Surveys that may find no table before the file counts as something else.
-const MOST_MISSES: usize = 200;
-/// Bytes that such surveys may scan together.
-const MOST_MISSED_BYTES: usize = 128 << 20;
-/// Consecutive rows that may be a title. Of a longer run, only the last `MOST_ABOVE` are read too.
-const MOST_TITLE_ROWS: usize = 1_000;
-/// This many rows with a time of day and a number are metered values, even if no heading says so.
-const MANY_ROWS: u64 = 24;
+/// Surveys of many rows that may find no table before the reader stops looking for one.
+const MAX_FAILED_SURVEYS: usize = 200;
+/// Bytes that all surveys that find no table may scan together.
+const MAX_FAILED_SURVEY_BYTES: usize = 128 << 20;
+/// With fewer rows and no heading of energy, what looks like a table may be a title: `Period; 1 June`.
+const MIN_UNNAMED_TABLE_ROWS: usize = 8;
+/// Why a table of days, weeks or months is skipped.
+const DAILY_TOTALS: &str = "totals of days or longer";
 /// The columns of a table that has no other beside it.
 const ALL_COLUMNS: Range<usize> = 0..usize::MAX;
 
 /// A table that is being read, and its columns.
 struct Table<'a> {
-    /// The heading's line, and the saved table to compare the rows with.
-    saved: Option<(u64, &'a SavedTable)>,
+    heading_line: u64,
+    /// In strict reading, the saved table to compare the rows with.
+    saved: Option<&'a SavedTable>,
     columns: Range<usize>,
     values: RowReader,
+}
+
+/// One of the tables that stand side by side under a heading, before it is read. Mostly there is only one.
+struct Part {
+    columns: Range<usize>,
+    layout: Layout,
+    heading: Row,
+    title: Title,
+}
+
+/// What has been found under a heading.
+struct Recognised {
+    parts: Vec<Part>,
+    /// Why a part is left out, if one is.
+    skip_reason: Option<&'static str>,
+    may_be_title: bool,
 }
 
 /// The state between the rows of a file.
@@ -60,47 +101,48 @@ struct Reader<'a, 'b, 'c> {
     name: &'a str,
     options: &'a Options,
     given: &'a saved::Layout,
-    /// Where this file's assumptions begin in the report, if they must have been accepted.
-    checked_from: Option<usize>,
-
-    has_known_layout: bool,
     booking: Booking<'b, 'c>,
     report: &'a mut Report,
+    /// How many assumptions and skipped items the report had before this file.
+    assumed_before: usize,
+    skipped_before: usize,
+
+    sheet: Option<String>,
+    has_sheet_per_house: bool,
     title: Title,
-    /// The rows since the last table.
-    above: Vec<Row>,
+    outside: Outside,
+    /// The tables that are being read.
     tables: Vec<Table<'a>>,
     /// The column of stamps of the tables being read, or of a table being skipped.
-    stamp: Option<usize>,
+    stamp_column: Option<usize>,
     /// The last heading, until other text follows its table: a report repeats it on each page.
-    last: Option<Vec<String>>,
-    sheet: Option<String>,
-    has_houses: bool,
-    found: usize,
-    /// How much the summary listed as skipped before this file.
-    listed_before: usize,
+    last_heading: Option<Vec<String>>,
+
+    tables_found: usize,
+    /// Whether any table so far has a step of less than a day.
     has_intervals: bool,
-    misses: usize,
-    missed_bytes: usize,
-    /// Rows that belong to no table: since the last table's row, and in the whole file with their cells.
-    run: usize,
-    outside: (usize, usize),
-    /// Why a table was skipped. It is the answer if no other table is found.
-    deferred: Option<Error>,
-    /// Why rows began no table. It is the answer if there is no better one.
-    hint: Option<Error>,
-    /// What would read a table whose times are in an unusual place. It is the answer if no table is found.
-    unread_shape: Option<Error>,
+    has_known_layout: bool,
+    failed_surveys: usize,
+    failed_survey_bytes: usize,
+
+    clues: Clues,
     /// A question about a table of days. It matters only if no table has shorter intervals.
     daily_question: Option<Error>,
-    /// The first of this sheet's rows that have numbers and belong to no table, and how many of them have a time of day.
-    strays: Option<(u64, u64)>,
-    /// The first of the rows outside tables that have only numbers, and how many there are.
-    untimed: Option<(u64, usize)>,
-    /// The first line of many rows with a time of day.
-    unread: Option<u64>,
+    /// The first line of metered values that belong to no table.
+    unread_line: Option<u64>,
     /// Columns that the user's layout names and no heading has had yet.
-    missing: Vec<&'a String>,
+    missing_columns: Vec<&'a String>,
+}
+
+/// Possible answers if the file turns out to have no table, the best first.
+#[derive(Default)]
+struct Clues {
+    /// Why a table was skipped.
+    skipped_table: Option<Error>,
+    /// What would read a table whose times are in an unusual place.
+    unread_shape: Option<Error>,
+    /// Why rows began no table.
+    no_beginning: Option<Error>,
 }
 
 /// Reads every table of a file.
@@ -112,82 +154,84 @@ pub(crate) fn read(
     report: &mut Report,
 ) -> Result<(), Error> {
     let mut rows = Lookahead::new(rows);
-    let options = &given.options;
-    let mut reader = Reader {
-        given,
-        checked_from: given.is_strict().then_some(report.assumed.len()),
-        has_known_layout: false,
-        name,
-        options,
-        booking: Booking::new(into, given.is_saved()),
-        listed_before: report.skipped.len(),
-        report,
-        title: Title::of_file(name),
-        above: Vec::new(),
-        tables: Vec::new(),
-        stamp: None,
-        last: None,
-        sheet: None,
-        has_houses: false,
-        found: 0,
-        has_intervals: false,
-        misses: 0,
-        missed_bytes: 0,
-        run: 0,
-        outside: (0, 0),
-        deferred: None,
-        hint: None,
-        unread_shape: None,
-        daily_question: None,
-        strays: None,
-        untimed: None,
-        unread: None,
-        missing: options
-            .columns
-            .keys()
-            .filter(|key| {
-                !key.contains('*')
-                    && !given.is_drafting
-                    && !given.tables.iter().any(|table| table.headings.contains(key))
-            })
-            .collect(),
-    };
+    let mut reader = Reader::new(name, given, into, report);
     let mut row = Row::default();
     while rows.next(&mut row)? {
         if let Some(sheet) = &row.sheet {
             if reader.sheet.is_none() {
-                reader.has_houses = sheet_meters::has_sheet_per_house(&row, &mut rows)?;
+                reader.has_sheet_per_house = sheet_meters::has_sheet_per_house(&row, &mut rows)?;
             }
             reader.begin_sheet(sheet)?;
         }
+
         if row.is_empty() {
             continue;
         }
         if reader.take(&row)? {
             reader.take_run(&mut rows);
-        } else if reader.last.as_ref() != Some(&row.cells) {
-            reader.other(&row, &mut rows)?;
+        } else if reader.last_heading.as_ref() != Some(&row.cells) {
+            reader.take_other(&row, &mut rows)?;
         }
     }
     reader.finish()
 }
 
-impl Reader<'_, '_, '_> {
+impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
+    fn new(
+        name: &'a str,
+        given: &'a saved::Layout,
+        into: &'b mut Collector<'c>,
+        report: &'a mut Report,
+    ) -> Self {
+        // A pattern need not match, and a file need not have all the tables of a saved layout.
+        let is_required = |name: &&String| {
+            !name.contains('*')
+                && !given.is_drafting
+                && !given.tables.iter().any(|table| table.headings.contains(name))
+        };
+        Self {
+            name,
+            options: &given.options,
+            given,
+            booking: Booking::new(into, given.is_saved()),
+            assumed_before: report.assumed.len(),
+            skipped_before: report.skipped.len(),
+            report,
+            sheet: None,
+            has_sheet_per_house: false,
+            title: Title::of_file(name),
+            outside: Outside::default(),
+            tables: Vec::new(),
+            stamp_column: None,
+            last_heading: None,
+            tables_found: 0,
+            has_intervals: false,
+            has_known_layout: false,
+            failed_surveys: 0,
+            failed_survey_bytes: 0,
+            clues: Clues::default(),
+            daily_question: None,
+            unread_line: None,
+            missing_columns: given.options.columns.keys().filter(is_required).collect(),
+        }
+    }
+
     fn begin_sheet(&mut self, name: &str) -> Result<(), Error> {
         self.end_tables()?;
         self.list_strays();
-        self.title
-            .begin_sheet(name, self.has_houses.then(|| sheet_meters::house(name)));
-        self.above.clear();
-        self.run = 0;
+
+        let house = self.has_sheet_per_house.then(|| sheet_meters::house(name));
+        self.title.begin_sheet(name, house);
+        self.outside.end_run();
         self.sheet = Some(name.to_owned());
-        self.last = None;
+        self.last_heading = None;
         Ok(())
     }
 
     /// Gives a row to the tables; `false` if it belongs to none.
     fn take(&mut self, row: &Row) -> Result<bool, Error> {
-        let stamp = self.stamp.and_then(|stamp| row.cells.get(stamp));
+        // The rows of a table that is being skipped count as taken.
+        let stamp = self.stamp_column.and_then(|column| row.cells.get(column));
         let mut is_taken = self.tables.is_empty() && stamp.is_some_and(|cell| is_stamp(cell));
         for table in &mut self.tables {
             let cells = part(&row.cells, &table.columns);
@@ -195,9 +239,9 @@ impl Reader<'_, '_, '_> {
                 .values
                 .take(row.line, cells, &mut self.booking, self.report)?;
         }
+
         if is_taken {
-            self.run = 0;
-            self.above.clear();
+            self.outside.end_run();
         }
         Ok(is_taken)
     }
@@ -212,104 +256,116 @@ impl Reader<'_, '_, '_> {
     }
 
     /// Handles a row without values: a heading, a title, a sum or a remark.
-    fn other(&mut self, row: &Row, rows: &mut Lookahead<'_>) -> Result<(), Error> {
-        self.outside = (self.outside.0 + 1, self.outside.1 + row.cells.len());
-        limits::STRAY_ROWS.check(self.outside.0)?;
-        limits::STRAY_CELLS.check(self.outside.1)?;
-        if self.options.first_day.is_none()
-            && self.given.series_period.is_none()
-            && day_columns::unfold(row, rows, self.report)?
-        {
+    fn take_other(&mut self, row: &Row, rows: &mut Lookahead<'_>) -> Result<(), Error> {
+        self.outside.count(row)?;
+        let may_unfold = self.options.first_day.is_none() && self.given.series_period.is_none();
+        if may_unfold && day_columns::unfold(row, rows, self.report)? {
             return Ok(());
         }
-        let mut stamp = None;
-        let mut below = None;
-        let is_near_top = self.tables.is_empty() && self.run < MOST_ABOVE;
-        rows.scan(|next| {
-            below = next.sheet.is_none().then(|| next.clone());
-            stamp = header::stamp_below(row, next).filter(|_| next.sheet.is_none());
-            next.sheet.is_none() && next.is_empty()
-        })?;
-        if let Some(below) = &below {
-            stamp = broken_times::stamp_below(row, below, rows)?.or(stamp);
-            if is_near_top && self.found == 0 && self.unread_shape.is_none() {
-                self.unread_shape = self.recognise_shape(row, below);
-            }
-        }
-        if let Some(below) = below.filter(|_| is_near_top && stamp.is_none())
-            && self.begin_without_heading(row, &below, rows)?
-        {
+        if self.try_to_begin(row, rows)? {
             return Ok(());
         }
-        let begins_table = |stamp: &usize| {
-            let is_heading = |row: &Row| header::is_heading(row, *stamp);
-            let is_new = self.tables.is_empty()
-                || self.stamp != Some(*stamp)
-                || is_heading(row)
-                || self.above.iter().any(is_heading);
-            is_new && self.misses < MOST_MISSES && self.missed_bytes < MOST_MISSED_BYTES
-        };
-        if let Some(stamp) = stamp.filter(begins_table) {
-            self.catch_up_on_title();
-            let scanned = rows.scanned();
-            let sample = survey::survey(rows, row, stamp)?;
-            if self.begin_tables(row, stamp, &sample, rows)? {
-                self.above.clear();
-                self.last = Some(row.cells.clone());
-                return Ok(());
-            }
-            self.misses += usize::from(sample.rows.len() as u64 > MANY_ROWS);
-            self.missed_bytes += rows.scanned() - scanned;
+
+        if self.tables.is_empty() {
+            self.outside.note_stray(row);
+        } else {
+            self.report.skipped_lines += 1;
         }
-        self.report.skipped_lines += u64::from(!self.tables.is_empty());
         for table in &mut self.tables {
-            table
-                .values
-                .pass(row.line, part(&row.cells, &table.columns), self.report);
+            let cells = part(&row.cells, &table.columns);
+            table.values.skip_untimed(row.line, cells, self.report);
         }
-        if row.cells.iter().any(|cell| is_number(cell)) && self.tables.is_empty() {
-            let is_clock = |cell: &String| is_stamp(cell) && cell.contains(':');
-            self.strays.get_or_insert((row.line, 0)).1 += u64::from(row.cells.iter().any(is_clock));
-        }
-        if untimed::has_only_numbers(row) {
-            let (_, count) = self.untimed.get_or_insert((row.line, 0));
-            *count += 1;
-        }
-        self.run += 1;
-        if self.run <= MOST_TITLE_ROWS {
-            self.title.read(row, self.above.last());
-        }
-        if self.above.len() == MOST_ABOVE {
-            self.above.remove(0);
-        }
-        self.above.push(row.clone());
-        self.last = None;
+        self.outside.remember(row, &mut self.title);
+        self.last_heading = None;
         Ok(())
+    }
+
+    /// Begins a table if `row` is the last row of its heading, or the first row of a table without one.
+    fn try_to_begin(&mut self, row: &Row, rows: &mut Lookahead<'_>) -> Result<bool, Error> {
+        let Some(below) = row_below(rows)? else {
+            return Ok(false);
+        };
+        let stamp_column =
+            broken_times::stamp_below(row, &below, rows)?.or_else(|| header::stamp_below(row, &below));
+
+        let is_near_top = self.tables.is_empty() && self.outside.is_run_short();
+        if is_near_top && self.tables_found == 0 && self.clues.unread_shape.is_none() {
+            self.clues.unread_shape = self.recognise_shape(row, &below);
+        }
+
+        match stamp_column {
+            Some(column) if self.is_worth_a_survey(row, column) => self.begin_below(row, column, rows),
+            None if is_near_top => self.begin_without_heading(row, &below, rows),
+            _ => Ok(false),
+        }
     }
 
     fn recognise_shape(&self, row: &Row, below: &Row) -> Option<Error> {
         if !untimed::has_only_numbers(row) {
             return unread_shapes::times_across(row, below);
         }
-        unread_shapes::numbered_months(self.above.last()?, row, below, self.given.syntax)
+        unread_shapes::numbered_months(self.outside.above.last()?, row, below, self.given.syntax)
     }
 
-    /// Begins a table at `row` if that has values and the options replace a heading. Otherwise notes why no table begins here.
+    /// Whether the times below `row` may belong to a new table. After a mere remark or sum, the open one goes
+    /// on.
+    fn is_worth_a_survey(&self, row: &Row, stamp_column: usize) -> bool {
+        let is_heading = |row: &Row| header::is_heading(row, stamp_column);
+        let is_new = self.tables.is_empty()
+            || self.stamp_column != Some(stamp_column)
+            || is_heading(row)
+            || self.outside.above.iter().any(is_heading);
+        is_new
+            && self.failed_surveys < MAX_FAILED_SURVEYS
+            && self.failed_survey_bytes < MAX_FAILED_SURVEY_BYTES
+    }
+
+    /// Surveys the rows below `row`, and begins their table if they are one.
+    fn begin_below(
+        &mut self,
+        row: &Row,
+        stamp_column: usize,
+        rows: &mut Lookahead<'_>,
+    ) -> Result<bool, Error> {
+        self.outside.catch_up_on_title(&mut self.title);
+        let scanned_before = rows.scanned_bytes();
+        let sample = survey::survey(rows, row, stamp_column)?;
+        if self.begin_tables(row, stamp_column, &sample, rows)? {
+            self.outside.above.clear();
+            self.last_heading = Some(row.cells.clone());
+            return Ok(true);
+        }
+
+        self.failed_surveys += usize::from(sample.rows.len() as u64 > MANY_ROWS);
+        self.failed_survey_bytes += rows.scanned_bytes() - scanned_before;
+        Ok(false)
+    }
+
+    /// Begins a table at `row` if that has values and the options replace a heading. Otherwise notes why no
+    /// table begins here.
     fn begin_without_heading(
         &mut self,
         row: &Row,
         below: &Row,
         rows: &mut Lookahead<'_>,
     ) -> Result<bool, Error> {
-        let is_first = self.above.iter().all(|row| header::said(row) == 1);
-        let reason = match is_first
-            .then(|| header::substitute(row, below, self.given))
-            .flatten()
-        {
-            Some(Ok((heading, stamp))) => {
+        let has_only_titles_above = self
+            .outside
+            .above
+            .iter()
+            .all(|row| header::filled_cells(row) == 1);
+        let substitute = if has_only_titles_above {
+            headless::substitute(row, below, self.given)
+        } else {
+            None
+        };
+
+        let clue = match substitute {
+            Some(Ok((heading, stamp_column))) => {
+                // The sample must include this row.
                 rows.put_back(row);
-                let sample = survey::survey(rows, &heading, stamp)?;
-                let has_begun = self.begin_tables(&heading, stamp, &sample, rows)?;
+                let sample = survey::survey(rows, &heading, stamp_column)?;
+                let has_begun = self.begin_tables(&heading, stamp_column, &sample, rows)?;
                 rows.next(&mut Row::default())?;
                 if has_begun {
                     return self.take(row);
@@ -319,137 +375,206 @@ impl Reader<'_, '_, '_> {
             Some(Err(question)) => Some(question),
             None => header::unreadable_time(row, below, self.options),
         };
-        self.hint = self.hint.take().or(reason);
+        self.clues.no_beginning = self.clues.no_beginning.take().or(clue);
         Ok(false)
-    }
-
-    /// Reads the rows at the end of a run that was too long for a title.
-    fn catch_up_on_title(&mut self) {
-        let unread = self.run.saturating_sub(MOST_TITLE_ROWS);
-        for at in self.above.len().saturating_sub(unread)..self.above.len() {
-            self.title.read(&self.above[at], self.above[..at].last());
-        }
-        self.run -= unread;
     }
 
     /// Starts reading or skipping the rows below `last`; `false` if they are no table.
     fn begin_tables(
         &mut self,
         last: &Row,
-        stamp: usize,
+        stamp_column: usize,
         sample: &Sample,
         rows: &mut Lookahead<'_>,
     ) -> Result<bool, Error> {
+        let heading = self.compose_heading(last, stamp_column, sample);
+        let mut found = self.recognise_parts(&heading, last, stamp_column, sample, rows)?;
+        if found.parts.is_empty() && (found.skip_reason.is_none() || found.may_be_title) {
+            if header::is_heading(last, stamp_column) {
+                self.end_tables()?;
+            }
+            return Ok(false);
+        }
+
+        self.end_tables()?;
+        self.list_strays_unless_title();
+        self.stamp_column = Some(stamp_column);
+        self.missing_columns
+            .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
+
+        // Numbers between the heading and the first time are values that have lost their time, or else sums
+        // or ids.
+        let lost_rows = broken_times::with_values(&self.outside.above, last, &heading, stamp_column, sample);
+        if lost_rows.is_empty() && heading.line < last.line && last.cells.iter().any(|cell| is_number(cell)) {
+            self.report
+                .skip(Reason::Known, format!("line {}", last.line), "no time");
+        }
+        if let Some(reason) = found.skip_reason {
+            self.report
+                .skip(Reason::Known, self.table_below(heading.line), reason);
+        }
+
+        let is_daily = |part: &Part| part.layout.is_daily;
+        if found.parts.iter().any(is_daily) && !found.parts.iter().all(is_daily) {
+            found.parts.retain(|part| !is_daily(part));
+            let what = format!("part of {}", self.table_below(heading.line));
+            self.report.skip(Reason::Known, what, DAILY_TOTALS);
+        }
+
+        for part in found.parts {
+            self.open_table(part, &lost_rows);
+        }
+        self.title.end_table();
+        Ok(true)
+    }
+
+    fn compose_heading(&mut self, last: &Row, stamp_column: usize, sample: &Sample) -> Row {
         let header = Header {
-            above: &self.above,
+            above: &self.outside.above,
             last,
-            stamp,
+            stamp_column,
             sample,
         };
         let mut heading = header.compose(&mut self.title, self.options);
         if let Some(offset) = self.given.heading_offset {
             header.widen(&mut heading, offset);
         }
-        if self.given.series_period.is_some() && self.found == 0 {
+        if self.given.series_period.is_some() && self.tables_found == 0 {
             self.report.captions = header.captions(&heading, self.options);
         }
+        heading
+    }
+
+    /// Decides the layout of each table under `heading`. `last` is the row above the values.
+    fn recognise_parts(
+        &mut self,
+        heading: &Row,
+        last: &Row,
+        stamp_column: usize,
+        sample: &Sample,
+        rows: &mut Lookahead<'_>,
+    ) -> Result<Recognised, Error> {
         let has_energy = heading
             .cells
             .iter()
             .any(|cell| Heading::read(cell).may_be_energy());
-        // `Period; 1 June` in a title looks like a short table.
-        let may_be_title = !has_energy && sample.rows.len() < 8 && self.stamp.is_none();
-        let mut layouts = Vec::new();
-        let mut skipped = None;
+        let may_be_title =
+            !has_energy && sample.rows.len() < MIN_UNNAMED_TABLE_ROWS && self.stamp_column.is_none();
+
+        let mut parts = Vec::new();
+        let mut skip_reason = None;
         for columns in side_by_side(&heading.cells) {
-            let own = Row {
+            let heading = Row {
                 cells: part(&heading.cells, &columns).to_vec(),
                 ..heading.clone()
             };
             let title = self.title.above(&columns);
             let mut outlines = Vec::new();
-            let found = Layout::recognise(&own, sample.part(&columns), &title, self.given, &mut outlines);
+            let detected =
+                Layout::recognise(&heading, sample.part(&columns), &title, self.given, &mut outlines);
+
+            // A draft needs the columns' totals even if the layout is a question.
             if !outlines.is_empty()
-                && (!may_be_title || matches!(found, Ok(Detected::Table(_))) || sample.rows.len() > 1)
+                && (!may_be_title || matches!(detected, Ok(Detected::Table(_))) || sample.rows.len() > 1)
             {
-                survey::add_up(rows, last, (stamp, columns.start), &mut outlines)?;
+                survey::add_up(rows, last, stamp_column, columns.start, &mut outlines)?;
                 self.report.outlines.append(&mut outlines);
             }
-            match found {
-                Ok(Detected::Table(layout)) => layouts.push((columns, *layout, own, title)),
-                Ok(Detected::Other(reason)) => skipped = Some(reason),
+
+            match detected {
+                Ok(Detected::Table(layout)) => parts.push(Part {
+                    columns,
+                    layout: *layout,
+                    heading,
+                    title,
+                }),
+                Ok(Detected::Other(reason)) => skip_reason = Some(reason),
                 Ok(Detected::Daily(error)) => {
                     match error {
-                        Error::OnlyDays(_) => self.deferred.get_or_insert(error),
+                        Error::OnlyDays(_) => self.clues.skipped_table.get_or_insert(error),
                         _ => self.daily_question.get_or_insert(error),
                     };
-                    skipped = Some("totals of days or longer");
+                    skip_reason = Some(DAILY_TOTALS);
                 }
                 Ok(Detected::Nothing) => {}
-                Err(error) if may_be_title => _ = self.deferred.get_or_insert(error),
+                Err(error) if may_be_title => _ = self.clues.skipped_table.get_or_insert(error),
                 Err(error) => return Err(error),
             }
         }
-        if layouts.is_empty() && (skipped.is_none() || may_be_title) {
-            if header::is_heading(last, stamp) {
-                self.end_tables()?;
-            }
-            return Ok(false);
-        }
-        self.end_tables()?;
-        self.list_long_strays();
-        self.stamp = Some(stamp);
-        let lost = broken_times::with_values((&self.above, last), &heading, stamp, sample);
-        if lost.is_empty() && heading.line < last.line && last.cells.iter().any(|cell| is_number(cell)) {
-            self.report
-                .skip(Reason::Known, format!("line {}", last.line), "no time");
-        }
-        self.missing
-            .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
-        if let Some(reason) = skipped {
-            self.report.skip(Reason::Known, self.place(heading.line), reason);
-        }
-        if layouts.iter().any(|(_, layout, ..)| !layout.is_daily)
-            && layouts.iter().any(|(_, layout, ..)| layout.is_daily)
-        {
-            layouts.retain(|(_, layout, ..)| !layout.is_daily);
-            self.report.skip(
-                Reason::Known,
-                format!("part of {}", self.place(heading.line)),
-                "totals of days or longer",
-            );
-        }
-        for (columns, mut layout, heading, title) in layouts {
-            if let Some(question) = layout.conflict_question.take() {
-                self.booking.conflict_question = Some(question);
-            }
-            if !(layout.is_daily && self.has_intervals) {
-                describe(self.report, &layout, self.has_intervals);
-                self.booking.into.use_zone(layout.clock.zone().clone());
-            }
-            self.has_intervals |= !layout.is_daily;
-            self.title.settle(&layout);
-            self.found += 1;
-            let mut values = RowReader::new(layout, &heading, self.name, &title, self.options, self.found);
-            for row in lost.iter().rev() {
-                values.pass(row.line, part(&row.cells, &columns), self.report);
-            }
-            let saved = self
-                .given
-                .table(&heading.cells)
-                .filter(|_| self.given.is_strict());
-            self.has_known_layout |= saved.is_none() && known::find(&heading.cells).is_some();
-            self.tables.push(Table {
-                saved: saved.map(|saved| (heading.line, saved)),
-                columns,
-                values,
-            });
-        }
-        self.title.end_table();
-        Ok(true)
+        Ok(Recognised {
+            parts,
+            skip_reason,
+            may_be_title,
+        })
     }
 
-    fn place(&self, line: u64) -> String {
+    /// Starts reading a table. `lost_rows` are its first rows if they have no time, from the bottom up.
+    fn open_table(&mut self, mut new: Part, lost_rows: &[Row]) {
+        if let Some(question) = new.layout.conflict_question.take() {
+            self.booking.conflict_question = Some(question);
+        }
+        if !(new.layout.is_daily && self.has_intervals) {
+            self.describe(&new.layout);
+            self.booking.into.use_zone(new.layout.clock.zone().clone());
+        }
+        self.has_intervals |= !new.layout.is_daily;
+        self.title.settle(&new.layout);
+        self.tables_found += 1;
+
+        let mut values = RowReader::new(
+            new.layout,
+            &new.heading,
+            self.name,
+            &new.title,
+            self.options,
+            self.tables_found,
+        );
+        for row in lost_rows.iter().rev() {
+            values.skip_untimed(row.line, part(&row.cells, &new.columns), self.report);
+        }
+
+        let saved = if self.given.is_strict() {
+            self.given.table(&new.heading.cells)
+        } else {
+            None
+        };
+        self.has_known_layout |= saved.is_none() && known::find(&new.heading.cells).is_some();
+        self.tables.push(Table {
+            heading_line: new.heading.line,
+            saved,
+            columns: new.columns,
+            values,
+        });
+    }
+
+    /// Adds a table's layout to the report.
+    fn describe(&mut self, layout: &Layout) {
+        let report = &mut *self.report;
+        "table".clone_into(&mut report.layout);
+        report.zone.clone_from(&layout.zone);
+        report.step = if self.has_intervals {
+            report.step.min(layout.step)
+        } else {
+            layout.step
+        };
+        report.pair = layout.pair;
+        report.unit = report
+            .unit
+            .or(layout.series.first().and_then(|series| series.unit));
+
+        for skipped in &layout.notes.skipped {
+            report.leave_out(skipped.clone());
+        }
+        for decision in &layout.notes.assumed {
+            report.decide(decision.clone());
+        }
+        for (reason, topic) in &layout.notes.settled {
+            report.settle(*reason, topic);
+        }
+    }
+
+    /// What the report calls a table.
+    fn table_below(&self, line: u64) -> String {
         match &self.sheet {
             Some(sheet) => format!("the table below line {line} of sheet {sheet}"),
             None => format!("the table below line {line}"),
@@ -457,12 +582,15 @@ impl Reader<'_, '_, '_> {
     }
 
     fn end_tables(&mut self) -> Result<(), Error> {
-        self.stamp = None;
+        self.stamp_column = None;
         for table in self.tables.drain(..) {
-            if let Some((line, saved)) = table.saved
+            if let Some(saved) = table.saved
                 && let Some(new) = table.values.row_types().difference(&saved.row_types).next()
             {
-                return Err(saved::changed(line, &format!("rows of the type {new:?} are new")));
+                return Err(saved::changed(
+                    table.heading_line,
+                    &format!("rows of the type {new:?} are new"),
+                ));
             }
             table.values.finish(&mut self.booking, self.report)?;
         }
@@ -470,116 +598,84 @@ impl Reader<'_, '_, '_> {
     }
 
     /// Before a table, a few rows with numbers are its title.
-    fn list_long_strays(&mut self) {
-        if self.strays.is_some_and(|(_, timed)| timed >= MANY_ROWS) {
+    fn list_strays_unless_title(&mut self) {
+        if self
+            .outside
+            .strays
+            .as_ref()
+            .is_some_and(Strays::are_metered_values)
+        {
             self.list_strays();
         }
-        self.strays = None;
+        self.outside.strays = None;
     }
 
     fn list_strays(&mut self) {
-        let Some((line, timed)) = self.strays.take() else {
+        let Some(strays) = self.outside.strays.take() else {
             return;
         };
-        if timed >= MANY_ROWS {
-            self.unread.get_or_insert(line);
+        if strays.are_metered_values() {
+            self.unread_line.get_or_insert(strays.first_line);
         }
-        self.report.skip(
-            Reason::Known,
-            self.place(line.saturating_sub(1)),
-            "no values by date and time",
-        );
+        let what = self.table_below(strays.first_line.saturating_sub(1));
+        self.report
+            .skip(Reason::Known, what, "no values by date and time");
     }
 
     fn finish(mut self) -> Result<(), Error> {
         self.end_tables()?;
         self.list_strays();
-        if let Some(question) = self.daily_question.filter(|_| !self.has_intervals) {
+
+        if !self.has_intervals
+            && let Some(question) = self.daily_question.take()
+        {
             return Err(question);
         }
-        if self.found == 0 {
+        if self.tables_found == 0 {
             // An archive lists the whole file instead.
-            self.report.ignored.truncate(self.listed_before);
-            self.report.skipped.truncate(self.listed_before);
-            let untimed = match self.untimed {
-                Some((line, untimed::FIRST_ROWS..)) if self.given.series_period.is_none() => {
-                    untimed::question(line, self.options)
-                }
-                _ => None,
-            };
-            let reason = self.deferred.or(self.unread_shape).or(self.hint).or(untimed);
-            return Err(reason.unwrap_or(Error::NoTable));
+            self.report.ignored.truncate(self.skipped_before);
+            self.report.skipped.truncate(self.skipped_before);
+            return Err(self.why_no_table());
         }
-        if let Some(name) = self.missing.first() {
+        if let Some(name) = self.missing_columns.first() {
             // Its values would be missing unnoticed.
             return Err(Error::NoColumn((*name).clone()));
         }
-        if let Some(line) = self.unread {
+        if let Some(line) = self.unread_line {
             let message = "these rows have times and numbers, but no heading or date that can be read: correct or remove them";
             return Err(Error::broken(line, message));
         }
-        // A saved layout answers it with the assumptions that it accepts.
-        if let Some((line, guess)) = self.report.step_question.take()
-            && !(self.given.is_recording
-                || self.given.is_drafting
-                || self.given.is_strict()
-                || self.given.accepted.contains(&guess.what))
-        {
-            let finding = format!("line {line}: either {}, or rows have been lost", guess.what);
-            let condition = "If it changes, split the file there, or read it by a layout from `gridseal import --save-layout`. If rows are missing";
-            return Err(Error::ask(guess.point, finding, guess.advice).provided(condition));
-        }
-        let mut assumed = self
-            .report
-            .assumed
-            .iter()
-            .skip(self.checked_from.unwrap_or(usize::MAX))
-            .filter(|one| match one.strict {
-                Strict::Passes => false,
-                // These are refused later, with a draft.
-                _ if self.given.no_guess && one.reason == Reason::Guessed => false,
-                // A completed draft states only what is neither known nor proved.
-                _ if (self.given.no_guess || self.given.is_saved() && self.options.lists_values())
-                    && matches!(one.reason, Reason::Known | Reason::Proved) =>
-                {
-                    false
-                }
-                Strict::NeedsKnownLayout => !self.has_known_layout,
-                Strict::Refuses => true,
-            });
-        if let Some(guess) = assumed.find(|one| !self.given.accepted.contains(&one.what)) {
-            return Err(Error::Unreadable(format!(
-                "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `gridseal import --save-layout`; otherwise use {}",
-                guess.what,
-                guess.advice.render(self.given.syntax)
-            )));
+
+        acceptance::check_step_change(self.given, self.report)?;
+        if self.given.is_strict() {
+            let assumed = self.report.assumed.get(self.assumed_before..).unwrap_or_default();
+            acceptance::check_strictly(assumed, self.given, self.has_known_layout)?;
         }
         self.booking.finish(self.report)
     }
+
+    fn why_no_table(self) -> Error {
+        let profile_question = match self.given.series_period {
+            None => self.outside.profile_question(self.options),
+            Some(_) => None,
+        };
+        (self.clues.skipped_table)
+            .or(self.clues.unread_shape)
+            .or(self.clues.no_beginning)
+            .or(profile_question)
+            .unwrap_or(Error::NoTable)
+    }
 }
 
-/// Adds a table's layout to the report. `is_further` if an earlier table has been described.
-fn describe(report: &mut Report, layout: &Layout, is_further: bool) {
-    "table".clone_into(&mut report.layout);
-    report.zone.clone_from(&layout.zone);
-    report.step = if is_further {
-        report.step.min(layout.step)
-    } else {
-        layout.step
-    };
-    report.pair = layout.pair;
-    report.unit = report
-        .unit
-        .or(layout.series.first().and_then(|series| series.unit));
-    for skipped in &layout.notes.skipped {
-        report.leave_out(skipped.clone());
-    }
-    for decision in &layout.notes.assumed {
-        report.decide(decision.clone());
-    }
-    for (reason, topic) in &layout.notes.settled {
-        report.settle(*reason, topic);
-    }
+/// The next row of this sheet, without taking it. Empty rows are passed over, unless nothing else follows.
+fn row_below(rows: &mut Lookahead<'_>) -> Result<Option<Row>, Error> {
+    let mut below = None;
+    rows.scan(|next| {
+        let is_same_sheet = next.sheet.is_none();
+        below = is_same_sheet.then(|| next.clone());
+        is_same_sheet && next.is_empty()
+    })?;
+    Ok(below)
 }
 
 fn part<'a>(cells: &'a [String], columns: &Range<usize>) -> &'a [String] {
@@ -590,10 +686,7 @@ fn part<'a>(cells: &'a [String], columns: &Range<usize>) -> &'a [String] {
 
 /// The parts of a heading that repeats itself: `Von;Bis;Wert;Von;Bis;Wert`.
 fn side_by_side(names: &[String]) -> Vec<Range<usize>> {
-    let length = names
-        .iter()
-        .rposition(|name| is_filled(name))
-        .map_or(0, |last| last + 1);
+    let length = header::filled_width(names);
     let repeats = |width: &usize| {
         let mut pairs = names[..length].iter().zip(&names[*width..length]);
         is_filled(&names[0]) && pairs.all(|(name, again)| name.trim() == again.trim())

@@ -17,6 +17,13 @@ const GENERIC: &[&str] = &[
     "folha", "page", "seite", "data", "daten", "export", "import", "kw", "kwh", "wh",
 ];
 
+/// Sheets that are compared with each other.
+const MAX_SHEETS: usize = 64;
+/// Once a sheet has this many headings of energy, no further rows are searched for them.
+const MAX_HEADINGS: usize = 1_000;
+/// The characters of `2026-06-01` or `01.06.2026`.
+const DATE_LENGTH: usize = 10;
+
 /// What tells whether two sheets describe the same meter.
 struct Sheet {
     house: Option<String>,
@@ -25,7 +32,7 @@ struct Sheet {
     /// The dates in its rows.
     dates: BTreeSet<jiff::civil::Date>,
     /// The column of its dates, and the start of the last cell in it.
-    date: Option<(usize, String)>,
+    last_date: Option<(usize, String)>,
 }
 
 impl Sheet {
@@ -34,24 +41,26 @@ impl Sheet {
             house: house(name),
             headings: BTreeSet::new(),
             dates: BTreeSet::new(),
-            date: None,
+            last_date: None,
         }
     }
 
     fn read(&mut self, row: &Row) {
         let date_of = |cell: &str| ParsedTime::parse(cell, None)?.date;
-        if let Some((column, last)) = &self.date
+        // Most rows have the date of the row before, and need no parsing.
+        if let Some((column, last)) = &self.last_date
             && row.cells.get(*column).is_some_and(|cell| cell.starts_with(last))
         {
             return;
         }
+
         let mut dates = row.cells.iter().enumerate().filter(|(_, cell)| is_stamp(cell));
         match dates.find_map(|(column, cell)| Some((column, cell, date_of(cell)?))) {
             Some((column, cell, date)) if !self.headings.is_empty() => {
                 self.dates.insert(date);
-                self.date = Some((column, cell.chars().take(10).collect()));
+                self.last_date = Some((column, cell.chars().take(DATE_LENGTH).collect()));
             }
-            None if self.dates.is_empty() && self.headings.len() < 1_000 => {
+            None if self.dates.is_empty() && self.headings.len() < MAX_HEADINGS => {
                 let energies = row
                     .cells
                     .iter()
@@ -62,7 +71,7 @@ impl Sheet {
         }
     }
 
-    fn is_neighbour_of(&self, other: &Self) -> bool {
+    fn is_other_meter_than(&self, other: &Self) -> bool {
         // Consecutive periods share the day at whose midnight one ends.
         let shared = self.dates.intersection(&other.dates).count();
         let overlaps = shared > 1 || shared == 1 && self.dates.first() == other.dates.first();
@@ -78,12 +87,14 @@ pub(super) fn house(sheet: &str) -> Option<String> {
         .filter(|part| !words(part).iter().any(is_direction));
     let name = parts.collect::<Vec<_>>().join(" ");
     let name = name.trim_matches([' ', '-', '(', ')']);
+
     let heading = Heading::read(name);
     let is_generic = |word: &String| {
         let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
         word.is_empty()
             || GENERIC.contains(&word)
             || quantity::is_tariff(word)
+            // A month's abbreviation may be a name too, such as `Jan`.
             || timestamp::month(word).is_some() && word.len() != 3
     };
     let is_id = name.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty();
@@ -94,19 +105,18 @@ pub(super) fn house(sheet: &str) -> Option<String> {
 
 /// Whether sheets with different names have the same column for the same days. `first` is the workbook's first row.
 pub(super) fn has_sheet_per_house(first: &Row, rows: &mut Lookahead<'_>) -> Result<bool, Error> {
-    /// Sheets that are compared with each other.
-    const MOST: usize = 64;
     let mut sheets: Vec<Sheet> = Vec::new();
     let mut read = |row: &Row| {
         sheets.extend(row.sheet.as_deref().map(Sheet::new));
         if let Some(sheet) = sheets.last_mut().filter(|sheet| sheet.house.is_some()) {
             sheet.read(row);
         }
-        sheets.len() <= MOST
+        sheets.len() <= MAX_SHEETS
     };
     read(first);
     rows.scan(read)?;
+
     Ok(sheets
         .iter()
-        .any(|one| sheets.iter().any(|other| one.is_neighbour_of(other))))
+        .any(|one| sheets.iter().any(|other| one.is_other_meter_than(other))))
 }

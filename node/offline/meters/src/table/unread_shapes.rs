@@ -1,5 +1,7 @@
 //! Recognises tables whose times the reader doesn't find by itself, to tell the user what would read them.
 
+use std::ops::Range;
+
 use super::header::cell;
 use crate::base::advice::Syntax;
 use crate::base::error::Error;
@@ -8,9 +10,12 @@ use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
 use crate::input::csv::Row;
 
-const MONTH: [&str; 9] = [
+const MONTH_HEADINGS: [&str; 9] = [
     "month", "months", "monat", "mois", "mes", "mese", "maand", "maned", "manad",
 ];
+
+/// The numbers that may be the year of a month.
+const YEARS: Range<u16> = 1970..2100;
 
 /// If `row` has dates above the numbers of `below`, the error that says how to turn the table.
 pub(super) fn times_across(row: &Row, below: &Row) -> Option<Error> {
@@ -37,13 +42,14 @@ pub(super) fn numbered_months(heading: &Row, row: &Row, below: &Row, syntax: Syn
     let has_months = |column: &usize| {
         let name = Heading::read(cell(heading, *column));
         let months = number(row, *column).zip(number(below, *column));
-        MONTH.iter().any(|word| name.is(word))
+        // December and January differ by 11.
+        MONTH_HEADINGS.iter().any(|word| name.is(word))
             && months.is_some_and(|(own, next)| own.max(next) <= 12 && matches!(own.abs_diff(next), 1 | 11))
     };
     let month = (0..heading.cells.len()).find(has_months)?;
 
     let has_years = |column: usize| {
-        let is_year = |row| number(row, column).is_some_and(|year| (1970..2100).contains(&year));
+        let is_year = |row| number(row, column).is_some_and(|year| YEARS.contains(&year));
         is_year(row) && is_year(below) && !Heading::read(cell(heading, column)).may_be_energy()
     };
     let (preparation, format) = if month.checked_sub(1).is_some_and(has_years) {

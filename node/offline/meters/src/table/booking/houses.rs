@@ -10,18 +10,45 @@ use crate::base::error::Error;
 use crate::heading::rank::Rank;
 use crate::output::balance::{Balance, Slack};
 use crate::output::report::Report;
+use crate::table::time_span::TimeSpan;
+
+/// No file is taken to round to more than whole kilowatt-hours.
+const MAX_RESOLUTION_WH: f64 = 1_000.0;
 
 /// An import or export that was dropped for the house's consumption or production.
 pub(super) struct Dropped {
     /// See [`Houses::number`].
     house: usize,
-    span: (i64, i64),
+    span: TimeSpan,
     flow: Flow,
     rank: Rank,
     source: usize,
     energy: Energy,
     /// The watt-hours that were booked instead.
-    booked: f64,
+    booked_wh: f64,
+}
+
+/// One direction of a house in one interval.
+struct Side {
+    /// Its consumption or production.
+    house_wh: f64,
+    /// Its import or export.
+    grid_wh: f64,
+}
+
+impl Side {
+    /// `interval` has the amounts of one house and span, in the order of their ranks.
+    fn of(interval: &[Dropped], flow: Flow) -> Option<Self> {
+        // Tariffs add up, unless their total is there too.
+        let best = interval.iter().find(|one| one.flow == flow)?;
+        let parts = interval
+            .iter()
+            .filter(|one| one.flow == flow && one.rank == best.rank);
+        Some(Self {
+            house_wh: best.booked_wh,
+            grid_wh: parts.map(|one| one.energy.lossy().abs()).sum(),
+        })
+    }
 }
 
 /// The watt-hours to which the file has rounded these amounts, up to 1 kWh. It is their greatest common divisor, which also fits
@@ -31,10 +58,12 @@ fn resolution(dropped: &[Dropped]) -> f64 {
     for one in dropped {
         let mut rest = one.energy.0.abs();
         while rest != 0 {
-            (divisor, rest) = (rest, divisor % rest);
+            let remainder = divisor % rest;
+            divisor = rest;
+            rest = remainder;
         }
     }
-    Energy(divisor).lossy().min(1_000.0)
+    Energy(divisor).lossy().min(MAX_RESOLUTION_WH)
 }
 
 #[derive(Default)]
@@ -57,27 +86,24 @@ impl Houses {
         let key = |one: &Dropped| (one.house, one.span, one.rank, one.source);
         dropped.sort_unstable_by_key(key);
         dropped.dedup_by_key(|one| key(one));
-        let digit = resolution(&dropped);
-        for same in dropped.chunk_by(|a, b| (a.house, a.span) == (b.house, b.span)) {
-            // Tariffs add up, unless their total is there too.
-            let side = |flow: Flow| {
-                let best = same.iter().find(|one| one.flow == flow)?;
-                let parts = same
-                    .iter()
-                    .filter(|one| (one.flow, one.rank) == (flow, best.rank));
-                Some((
-                    best.booked,
-                    parts.map(|one| one.energy.lossy().abs()).sum::<f64>(),
-                ))
-            };
-            if let (Some((used, imported)), Some((made, exported))) = (side(Flow::Drawn), side(Flow::FedIn)) {
-                let Dropped { house, span, .. } = same[0];
+        let resolution_wh = resolution(&dropped);
+
+        for interval in dropped.chunk_by(|one, other| one.house == other.house && one.span == other.span) {
+            if let Some(drawn) = Side::of(interval, Flow::Drawn)
+                && let Some(fed_in) = Side::of(interval, Flow::FedIn)
+            {
+                let Dropped { house, span, .. } = interval[0];
                 let slack = Slack {
-                    rounding: digit * (same.len() + 2) as f64 / 2.0,
+                    // Each dropped amount and the two booked ones may be off by half of the resolution.
+                    rounding: resolution_wh * (interval.len() + 2) as f64 / 2.0,
                     counters: 0.0,
-                    lag: if span.1 - span.0 < EPOCH_SECONDS { 1.0 } else { 0.0 },
+                    lag: if span.seconds() < EPOCH_SECONDS { 1.0 } else { 0.0 },
                 };
-                self.balances[house].add([used, made], [imported, exported], slack);
+                self.balances[house].add(
+                    [drawn.house_wh, fed_in.house_wh],
+                    [drawn.grid_wh, fed_in.grid_wh],
+                    slack,
+                );
             }
         }
     }
@@ -91,6 +117,7 @@ impl Houses {
 }
 
 impl Booking<'_, '_> {
+    /// What the balance needs of a dropped amount; `None` unless it is a comparable import or export.
     pub(super) fn dropped_at_grid(&mut self, source: usize, amount: &Amount) -> Option<Dropped> {
         let entry = &self.entries[source];
         Some(Dropped {
@@ -100,13 +127,14 @@ impl Booking<'_, '_> {
             rank: entry.source.rank,
             source,
             energy: amount.energy,
-            booked: self.booked_instead(source, amount)?,
+            booked_wh: self.booked_instead(source, amount)?,
         })
     }
 
     /// Asks if a house's consumption and production were booked, although its import and export differ from them.
     pub(super) fn check_houses(&self, report: &mut Report) -> Result<(), Error> {
         for (meter, balance) in self.houses.iter().flat_map(Houses::unbalanced) {
+            // The registers of the house come first, and those of the grid second.
             let names = [false, true].map(|is_at_grid| {
                 let sources = self.entries.iter().map(|entry| &entry.source);
                 let pair = sources.filter(|one| one.meter == meter && one.rank.is_other_pair == is_at_grid);

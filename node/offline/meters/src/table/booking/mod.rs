@@ -1,6 +1,7 @@
 //! Of the columns, registers and tables that measure the same energy, books one per quarter-hour.
 //!
-//! A possible duplicate is buffered, and booked only where the preferred source has no value.
+//! A possible duplicate is buffered, and booked only where the preferred source has no value. See "Energy
+//! counts once" in `docs/reference/meter-files.md`.
 
 mod comparison;
 mod houses;
@@ -9,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point, Reason};
-use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
+use crate::base::energy::{EPOCH_SECONDS, Energy, Flow};
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::counters::CounterId;
@@ -19,10 +20,16 @@ use crate::layout::{Excess, SHORTEST_DAY};
 use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
+use crate::table::time_span::{HOUR, TimeSpan};
+use comparison::DroppedPart;
 use houses::Houses;
 
 /// Readings that are held back at most, at 64 bytes each.
-const MOST_HELD: usize = 200_000;
+const MAX_HELD: usize = 200_000;
+/// Portals round a sum and its parts separately, so the two may differ by this many watt-hours and a share.
+const SUM_SLACK_WH: f64 = 10.0;
+/// That share is the sum divided by this: 2 %.
+const SUM_TOLERANCE_DIVISOR: f64 = 50.0;
 
 /// A column, or a register in it, of one meter.
 pub(crate) struct Source {
@@ -52,7 +59,7 @@ pub(crate) struct Source {
 /// An amount, and when it flowed.
 #[derive(Clone, Copy)]
 pub(crate) struct Amount {
-    pub(crate) span: (i64, i64),
+    pub(crate) span: TimeSpan,
     pub(crate) energy: Energy,
     pub(crate) estimated: bool,
     pub(crate) line: u64,
@@ -63,7 +70,7 @@ pub(crate) struct Amount {
 impl Amount {
     /// Its length if it covers several whole quarter-hours, which shorter readings may cover too; else 0.
     fn coarseness(&self) -> i64 {
-        let (start, end) = self.span;
+        let TimeSpan { start, end } = self.span;
         let is_aligned = start % EPOCH_SECONDS == 0 && end % EPOCH_SECONDS == 0;
         if is_aligned && end - start > EPOCH_SECONDS {
             end - start
@@ -72,19 +79,25 @@ impl Amount {
         }
     }
 
-    /// Portals round a sum and its parts separately.
+    /// Whether it may be the rounded sum of amounts with these watt-hours.
     fn agrees_with(&self, watt_hours: f64) -> bool {
-        (watt_hours - self.energy.lossy()).abs() <= 10.0 + watt_hours.abs() / 50.0
-    }
-
-    fn epochs(&self) -> impl Iterator<Item = i64> + use<> {
-        epoch_of(self.span.0)..epoch_of(self.span.1 - 1) + 1
+        (watt_hours - self.energy.lossy()).abs() <= SUM_SLACK_WH + watt_hours.abs() / SUM_TOLERANCE_DIVISOR
     }
 }
 
+/// An amount that waits until it is clear whether a better source has the same energy.
+#[derive(Clone, Copy)]
+struct Held {
+    source: usize,
+    amount: Amount,
+}
+
+/// A source, and what has become of its values.
 struct Entry {
     source: Source,
+    /// Its number in the collector.
     series: usize,
+    /// Its index in [`Booking::groups`].
     group: usize,
     booked: Epochs,
     /// A source that some of its values were dropped for.
@@ -95,18 +108,37 @@ struct Entry {
     house: Option<usize>,
 }
 
+impl Entry {
+    fn has_booked_within(&self, span: TimeSpan) -> bool {
+        span.epochs().any(|epoch| self.booked.has(epoch))
+    }
+
+    /// Whether two sources of one meter and direction would count energy twice if both had values for a time.
+    fn may_repeat(&self, other: &Self) -> bool {
+        if self.series == other.series {
+            return false;
+        }
+        if self.source.table == other.source.table {
+            self.source.rank != other.source.rank
+        } else {
+            !(self.source.adds && other.source.adds)
+        }
+    }
+}
+
 /// Passes the values of a file's tables to the collector.
 pub(crate) struct Booking<'a, 'b> {
     pub(crate) into: &'a mut Collector<'b>,
     entries: Vec<Entry>,
     /// The sources of each meter and direction.
     groups: Vec<Vec<usize>>,
+    /// The groups by meter, and by whether their energy is drawn.
     group_of: BTreeMap<(String, bool), usize>,
     /// The best rank in each group.
     best: Vec<Rank>,
     /// The sources by group, label, name and rank.
     numbers: BTreeMap<(usize, String, String, Rank), usize>,
-    held: Vec<(usize, Amount)>,
+    held: Vec<Held>,
     /// Whether any source yields to another.
     has_fallbacks: bool,
     /// Whether counters have readings that they haven't booked yet. A fallback would take their time for a gap, so it has to wait.
@@ -115,7 +147,7 @@ pub(crate) struct Booking<'a, 'b> {
     houses: Option<Houses>,
     has_intervals: bool,
     /// Quarter-hours from readings longer than an hour.
-    spread: u64,
+    spread_epochs: u64,
     /// The first exceeded limit or open question.
     error: Option<Error>,
     /// What to ask if two rows have different values for the same time.
@@ -136,35 +168,41 @@ impl<'a, 'b> Booking<'a, 'b> {
             awaits_counters: false,
             houses: (!is_saved).then(Houses::default),
             has_intervals: false,
-            spread: 0,
+            spread_epochs: 0,
             error: None,
             conflict_question: None,
         }
     }
 
     /// Registers a source, and returns its number.
-    pub(crate) fn source(&mut self, source: Source) -> usize {
+    pub(crate) fn add_source(&mut self, source: Source) -> usize {
         let key = (source.meter.clone(), source.flow == Flow::Drawn);
         let group = *self.group_of.entry(key).or_insert_with(|| {
             self.groups.push(Vec::new());
             self.best.push(source.rank);
             self.groups.len() - 1
         });
+
         // A report repeats its table on every page.
         let key = (group, source.label.clone(), source.name.clone(), source.rank);
         let number = *self.numbers.entry(key).or_insert(self.entries.len());
         if number < self.entries.len() {
             return number;
         }
+
         self.has_fallbacks |= source.rank != self.best[group];
         self.best[group] = source.rank.min(self.best[group]);
         self.groups[group].push(self.entries.len());
         self.into.declare(&source.meter, &source.label, source.flow);
         self.has_intervals |= !source.rank.is_daily;
+
         let is_at_grid = source.rank.is_other_pair && !Heading::read(&source.name).is_netted();
-        let houses = self.houses.as_mut().filter(|_| is_at_grid);
+        let house = match &mut self.houses {
+            Some(houses) if is_at_grid => Some(houses.number(&source.meter)),
+            _ => None,
+        };
         self.entries.push(Entry {
-            house: houses.map(|houses| houses.number(&source.meter)),
+            house,
             series: self.into.series(&source.meter, &source.label),
             excess: (!source.is_explained).then(Excess::default),
             source,
@@ -180,33 +218,36 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.error.take().map_or(Ok(()), Err)
     }
 
+    /// Books an amount at once if nothing can take precedence over it, and otherwise holds it back.
     #[inline]
     pub(crate) fn add(&mut self, source: usize, amount: Amount, report: &mut Report) {
-        let seconds = amount.span.1 - amount.span.0;
-        if seconds > 3_600 {
-            self.spread += (seconds / EPOCH_SECONDS).unsigned_abs();
-            if let Err(error) = limits::check_reading(seconds).and(limits::SPREAD.check(self.spread)) {
+        let seconds = amount.span.seconds();
+        if seconds > HOUR {
+            self.spread_epochs += (seconds / EPOCH_SECONDS).unsigned_abs();
+            if let Err(error) = limits::check_reading(seconds).and(limits::SPREAD.check(self.spread_epochs)) {
                 self.error.get_or_insert(error);
                 return;
             }
         }
+
         if self.entries[source].source.rank == Rank::default()
             && amount.coarseness() == 0
             && !amount.spans_next_row
         {
             return self.book(source, &amount, report);
         }
-        self.held.push((source, amount));
-        if self.held.len() >= MOST_HELD && !(self.awaits_counters && self.has_fallbacks) {
-            self.settle(MOST_HELD / 4, report);
+
+        self.held.push(Held { source, amount });
+        if self.held.len() >= MAX_HELD && !(self.awaits_counters && self.has_fallbacks) {
+            self.book_held(MAX_HELD / 4, report);
         }
     }
 
     /// Books the older half of what has waited for the counters.
     pub(crate) fn follow_counters(&mut self, report: &mut Report) {
-        if self.held.len() >= MOST_HELD {
-            self.held.sort_by_key(|(_, amount)| amount.line);
-            self.settle(self.held.len() / 2, report);
+        if self.held.len() >= MAX_HELD {
+            self.held.sort_by_key(|held| held.amount.line);
+            self.book_held(self.held.len() / 2, report);
         }
     }
 
@@ -243,16 +284,20 @@ impl<'a, 'b> Booking<'a, 'b> {
             line,
             ..
         } = *amount;
-        match self.into.add(entry.series, span, energy, estimated, line) {
-            Ok(()) => amount.epochs().for_each(|epoch| _ = entry.booked.mark(epoch)),
-            Err(twice) => self.report_conflict(source, amount, &twice, report),
+        match self
+            .into
+            .add(entry.series, span.bounds(), energy, estimated, line)
+        {
+            Ok(()) => span.epochs().for_each(|epoch| _ = entry.booked.mark(epoch)),
+            Err(conflict) => self.report_conflict(source, amount, &conflict, report),
         }
     }
 
+    /// Handles an amount for a time that already has values. It is a bad row unless it is their sum.
     #[cold]
-    fn report_conflict(&mut self, source: usize, amount: &Amount, twice: &Conflict, report: &mut Report) {
+    fn report_conflict(&mut self, source: usize, amount: &Amount, conflict: &Conflict, report: &mut Report) {
         let entry = &self.entries[source];
-        let Amount { span, line, .. } = *amount;
+        let span = amount.span.bounds();
         let agrees = |sum| amount.agrees_with(sum);
         if amount.coarseness() == 0
             && self.spans_shorter_rows(source, amount)
@@ -268,9 +313,9 @@ impl<'a, 'b> Booking<'a, 'b> {
             let what = format!("longer intervals of {}", entry.source.name);
             report.skip(Reason::Proved, what, "sums of shorter intervals that were taken");
         } else {
-            let before = report.bad_rows;
-            report.problem_at(Some(span), twice.problem(line));
-            if report.bad_rows > before {
+            let bad_rows_before = report.bad_rows;
+            report.problem_at(Some(span), conflict.problem(amount.line));
+            if report.bad_rows > bad_rows_before {
                 self.error = self.error.take().or(self.conflict_question.take());
             }
         }
@@ -278,13 +323,16 @@ impl<'a, 'b> Booking<'a, 'b> {
 
     /// Books the held readings, best first, except about the last `keep`, whose rows may not be complete yet.
     #[inline(never)]
-    fn settle(&mut self, keep: usize, report: &mut Report) {
+    fn book_held(&mut self, keep: usize, report: &mut Report) {
         let mut held = std::mem::take(&mut self.held);
+        // A level has the readings of one rank and length. Shorter readings come before those that may be
+        // their sums.
         let mut levels = BTreeMap::<_, Vec<usize>>::new();
-        for (at, (source, amount)) in held.iter().enumerate() {
+        for (at, Held { source, amount }) in held.iter().enumerate() {
             let level = (self.entries[*source].source.rank, amount.coarseness());
             levels.entry(level).or_default().push(at);
         }
+
         let mut kept = Vec::new();
         let mut dropped = Vec::new();
         for (level, readings) in levels.values().enumerate() {
@@ -294,21 +342,25 @@ impl<'a, 'b> Booking<'a, 'b> {
             // This is decided first, so that rows of the same length don't count as each other's parts.
             let are_sums: Vec<bool> = readings
                 .iter()
-                .map(|at| self.spans_shorter_rows(held[*at].0, &held[*at].1))
+                .map(|at| self.spans_shorter_rows(held[*at].source, &held[*at].amount))
                 .collect();
             for (at, is_sum) in readings.iter().zip(are_sums) {
-                let (source, amount) = &held[*at];
+                let Held { source, amount } = &held[*at];
                 if *at >= end {
                     kept.push(*at);
                 } else if is_sum && amount.coarseness() > 0 {
                     self.skip_sum(*source, amount, report);
-                } else if let Some(better) = self.better(*source, amount) {
+                } else if let Some(better) = self.better_source(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);
                     dropped.extend(self.dropped_at_grid(*source, amount));
                     if !self.is_part_of(*source, better) {
                         self.check_excess(*source, better, amount, report);
                     } else if amount.energy != Energy(0) {
-                        parts.push((better, *source, amount));
+                        parts.push(DroppedPart {
+                            total: better,
+                            source: *source,
+                            amount,
+                        });
                     }
                 } else if self.is_stray_total(*source) {
                     report.skip(
@@ -325,6 +377,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         if let Some(houses) = &mut self.houses {
             houses.add(dropped);
         }
+
         kept.sort_unstable();
         for (to, from) in kept.iter().enumerate() {
             held[to] = held[*from];
@@ -333,33 +386,33 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.held = held;
     }
 
+    /// The sources of one meter and direction.
+    fn group(&self, group: usize) -> impl Iterator<Item = &Entry> {
+        self.groups[group].iter().map(|source| &self.entries[*source])
+    }
+
     /// Whether a row lasts a day or longer, and its meter has other values in that time.
     fn spans_shorter_rows(&self, source: usize, amount: &Amount) -> bool {
         let own = &self.entries[source];
-        let has_values = |other: &usize| {
-            amount
-                .epochs()
-                .any(|epoch| self.entries[*other].booked.has(epoch))
-        };
         own.source.may_have_sums
-            && amount.span.1 - amount.span.0 >= SHORTEST_DAY
-            && self.groups[own.group].iter().any(has_values)
+            && amount.span.seconds() >= SHORTEST_DAY
+            && self
+                .group(own.group)
+                .any(|other| other.has_booked_within(amount.span))
     }
 
     /// Leaves out such a row, which is a guess unless the others add up to it.
     fn skip_sum(&mut self, source: usize, amount: &Amount, report: &mut Report) {
         let own = &self.entries[source];
-        let series: BTreeSet<usize> = self.groups[own.group]
-            .iter()
-            .map(|other| self.entries[*other].series)
-            .collect();
+        let series: BTreeSet<usize> = self.group(own.group).map(|other| other.series).collect();
         let all: f64 = series
             .into_iter()
-            .map(|series| self.into.sum(series, amount.span))
+            .map(|series| self.into.sum(series, amount.span.bounds()))
             .sum();
-        let is_proved = [all, self.into.sum(own.series, amount.span)]
+        let is_proved = [all, self.into.sum(own.series, amount.span.bounds())]
             .into_iter()
             .any(|sum| amount.agrees_with(sum));
+
         if !is_proved {
             let what = "rows of a day or longer are sums, although the shorter rows don't add up to them";
             report.decide(Assumption::guess(Point::Other, what).risking(amount.energy.rounded()));
@@ -372,7 +425,7 @@ impl<'a, 'b> Booking<'a, 'b> {
     }
 
     /// A source of a better rank that has the same energy.
-    fn better(&self, source: usize, amount: &Amount) -> Option<usize> {
+    fn better_source(&self, source: usize, amount: &Amount) -> Option<usize> {
         let own = &self.entries[source];
         if own.source.rank == self.best[own.group] {
             return None;
@@ -382,91 +435,88 @@ impl<'a, 'b> Booking<'a, 'b> {
             let Rank {
                 is_daily, is_part, ..
             } = own.source.rank;
+            // Another table's series may be further energy. Totals of days and tariffs yield to it all the
+            // same.
             let is_related =
                 other.source.table == own.source.table || other.series == own.series || is_daily || is_part;
-            other.source.rank < own.source.rank
-                && is_related
-                && amount.epochs().any(|epoch| other.booked.has(epoch))
+            other.source.rank < own.source.rank && is_related && other.has_booked_within(amount.span)
         })
     }
 
     /// Whether it is from an overview of days or months that names its meter differently than the file's other tables.
     fn is_stray_total(&self, source: usize) -> bool {
         let source = &self.entries[source].source;
-        let has_intervals = |is_drawn: bool| {
-            let group = self.group_of.get(&(source.meter.clone(), is_drawn));
-            group.is_some_and(|group| {
-                self.groups[*group]
-                    .iter()
-                    .any(|other| !self.entries[*other].source.rank.is_daily)
-            })
+        let has_intervals = |flow: Flow| {
+            let group = self.group_of.get(&(source.meter.clone(), flow == Flow::Drawn));
+            group.is_some_and(|group| self.group(*group).any(|other| !other.source.rank.is_daily))
         };
-        source.rank.is_daily && self.has_intervals && !has_intervals(true) && !has_intervals(false)
+        source.rank.is_daily
+            && self.has_intervals
+            && !has_intervals(Flow::Drawn)
+            && !has_intervals(Flow::FedIn)
     }
 
     /// Books what is still held, lists what was dropped, and asks if two tables may have counted the same energy.
     pub(crate) fn finish(mut self, report: &mut Report) -> Result<(), Error> {
         self.check()?;
-        self.settle(0, report);
+        self.book_held(0, report);
         self.check()?;
         self.check_houses(report)?;
         report.problems.sort_by_key(|problem| problem.line);
-        // Sources of the same table and rank add up.
-        let kind = |entry: &usize| {
-            (
-                self.entries[*entry].source.table,
-                self.entries[*entry].source.rank,
-            )
+
+        // Sources of the same table and rank add up, so a group of only those needs no search for repeats.
+        let kind = |source: &usize| {
+            let source = &self.entries[*source].source;
+            (source.table, source.rank)
         };
-        let is_uniform = |group: &Vec<usize>| group.iter().all(|entry| kind(entry) == kind(&group[0]));
+        let is_uniform = |group: &Vec<usize>| group.iter().all(|source| kind(source) == kind(&group[0]));
         let are_uniform: Vec<bool> = self.groups.iter().map(is_uniform).collect();
+
         for entry in &self.entries {
-            let name = &entry.source.name;
-            if entry.booked.last().is_some() {
-                let Source {
-                    heading,
-                    register,
-                    meter,
-                    ..
-                } = &entry.source;
-                for key in BTreeSet::from([heading, register, meter]) {
-                    *report.energy_of.entry(key.clone()).or_default() += self.into.gross(entry.series);
-                }
-            }
-            if let Some(better) = entry.yielded_to {
-                let better = &self.entries[better].source.name;
-                let reason = match entry.booked.range() {
-                    None => format!("counted in {better}"),
-                    Some(_) => format!("taken only where {better} has no value"),
-                };
-                report.skip(Reason::Known, name.clone(), reason);
-            }
-            if are_uniform[entry.group] {
-                continue;
-            }
-            let others = self.groups[entry.group].iter().map(|other| &self.entries[*other]);
-            let mut rivals = others.filter(|other| {
-                let a = &entry.source;
-                let b = &other.source;
-                let is_apart = a.table != b.table && !(a.adds && b.adds);
-                other.series != entry.series
-                    && (is_apart || a.rank != b.rank && !(a.adds && b.adds && a.table != b.table))
-            });
-            if let Some(other) = rivals.find(|other| other.booked.overlaps(&entry.booked)) {
-                return Err(ask(&entry.source, &other.source));
+            self.report_outcome(entry, report);
+            let repeats = |other: &&Entry| entry.may_repeat(other) && other.booked.overlaps(&entry.booked);
+            if !are_uniform[entry.group]
+                && let Some(other) = self.group(entry.group).find(repeats)
+            {
+                return Err(ask_about_overlap(&entry.source, &other.source));
             }
         }
         Ok(())
+    }
+
+    /// Adds a source's energy to the report, and lists the source if any of its values were dropped.
+    fn report_outcome(&self, entry: &Entry, report: &mut Report) {
+        let source = &entry.source;
+        if entry.booked.last().is_some() {
+            for key in BTreeSet::from([&source.heading, &source.register, &source.meter]) {
+                *report.energy_of.entry(key.clone()).or_default() += self.into.gross(entry.series);
+            }
+        }
+
+        if let Some(better) = entry.yielded_to {
+            let better = &self.entries[better].source.name;
+            let reason = match entry.booked.range() {
+                None => format!("counted in {better}"),
+                Some(_) => format!("taken only where {better} has no value"),
+            };
+            report.skip(Reason::Known, source.name.clone(), reason);
+        }
     }
 }
 
 /// Where a layout chooses between two sources.
 fn point(one: &Source, other: &Source) -> Point {
-    match [one, other].map(|source| source.register.clone()) {
-        [a, b] if a != b && !a.is_empty() && !b.is_empty() => Point::Registers(vec![a, b]),
-        _ if one.heading != other.heading => Point::Columns(vec![one.heading.clone(), other.heading.clone()]),
-        _ => Point::Other,
+    if are_distinct_names(&one.register, &other.register) {
+        Point::Registers(vec![one.register.clone(), other.register.clone()])
+    } else if one.heading != other.heading {
+        Point::Columns(vec![one.heading.clone(), other.heading.clone()])
+    } else {
+        Point::Other
     }
+}
+
+fn are_distinct_names(one: &str, other: &str) -> bool {
+    one != other && !one.is_empty() && !other.is_empty()
 }
 
 /// The option that leaves a source out.
@@ -480,7 +530,7 @@ fn ignoring(source: &Source) -> Advice {
     Advice::layout(format!("{key} = {{ {name} = \"ignore\" }}"))
 }
 
-fn ask(one: &Source, other: &Source) -> Error {
+fn ask_about_overlap(one: &Source, other: &Source) -> Error {
     Error::ask(
         point(one, other),
         format!(

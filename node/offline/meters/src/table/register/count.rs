@@ -4,17 +4,22 @@
 
 use jiff::Span;
 
-use super::{NEVER, Output, Reading, Register, TOO_MUCH};
+use super::{NO_SUCH_TIME, Output, Reading, Register, TOO_MUCH_ENERGY};
 use crate::base::timestamp::{IntervalLabel, Moment};
 use crate::counters::seams::Side;
 use crate::counters::{Count, CountAt};
 use crate::layout::Layout;
 use crate::output::advances::{Advance, Counts, PowerLimits, usual_step};
 use crate::table::booking::Amount;
-use crate::table::stamp::{DAY, Stamp, calendar_span};
+use crate::table::stamp::{Stamp, calendar_span, is_calendar_step};
+use crate::table::time_span::{DAY, TimeSpan};
 
 /// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before a seam.
-const SMALLEST_PART: usize = 2_048;
+const MIN_PART_READINGS: usize = 2_048;
+
+/// If a table's step has fewer seconds, it may be that of a logger that reads several meters in turn: only
+/// the time from one meter to the next.
+const MIN_COUNTER_STEP: i64 = 60;
 
 /// Consecutive rows in the table's order of time.
 #[derive(Default)]
@@ -25,6 +30,7 @@ pub(super) struct Run {
 }
 
 impl Register {
+    /// Adds a reading to the run. One that is out of order begins a new run, as another download does.
     #[inline(never)]
     pub(super) fn count(
         &mut self,
@@ -32,8 +38,10 @@ impl Register {
         next: Option<&Reading>,
         out: &mut Output<'_, '_, '_>,
     ) -> Result<(), &'static str> {
-        let at = self.time_of_count(reading, next, out.layout).ok_or(NEVER)?;
-        let shown = reading.unit.energy(reading.number, 0).ok_or(TOO_MUCH)?;
+        let at = self
+            .time_of_count(reading, next, out.layout)
+            .ok_or(NO_SUCH_TIME)?;
+        let shown = reading.unit.energy(reading.number, 0).ok_or(TOO_MUCH_ENERGY)?;
         match self.counter.counts.last() {
             Some(last) if (last.at, last.shown) == (at, shown) => return Ok(()),
             Some(last) if last.at == at => {
@@ -42,6 +50,7 @@ impl Register {
             Some(last) if (at < last.at) != out.layout.descending => self.end_run(out),
             _ => {}
         }
+
         self.counter.counts.push(Count {
             at,
             shown,
@@ -51,27 +60,28 @@ impl Register {
         Ok(())
     }
 
+    /// When a count was read: at its row's time, or at the end of its interval if the row or `count_at` says
+    /// so.
     fn time_of_count(&mut self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
-        let clock = &layout.clock;
-        let descending = layout.descending;
         let step = reading.step;
         let is_at_end = layout.counter_options.count_at == Some(CountAt::IntervalEnd);
         Some(match reading.stamp {
             Stamp::One(Moment::Local(start), label @ IntervalLabel::Start) if is_at_end && step == DAY => {
-                calendar_span(start, label, Span::new().days(1), layout)?.1
+                calendar_span(start, label, Span::new().days(1), layout)?.end
             }
             Stamp::One(start, IntervalLabel::Start) if is_at_end => {
                 // Months differ in length, and so do the days on which clocks change.
-                let length = self.to_neighbour(reading, next, layout);
-                let length = length.filter(|length| step >= DAY && (length - step).abs() <= step / 8);
-                self.seconds(start, clock, descending)? + length.unwrap_or(step)
+                let length = self.neighbour_distance(reading, next, layout);
+                let length = length.filter(|length| step >= DAY && is_calendar_step(*length, step));
+                self.instant(start, layout)? + length.unwrap_or(step)
             }
-            Stamp::One(moment, _) => self.seconds(moment, clock, descending)?,
+            Stamp::One(moment, _) => self.instant(moment, layout)?,
             Stamp::From(start) => start + layout.step,
-            Stamp::Between(from, until) => self.span(from, until, layout)?.1,
+            Stamp::Between(from, until) => self.span_between(from, until, layout)?.end,
         })
     }
 
+    /// Books all readings that are waiting.
     pub(super) fn end_run(&mut self, out: &mut Output<'_, '_, '_>) {
         let Run { mut counts, limits } = std::mem::take(&mut self.counter);
         if counts.is_empty() {
@@ -80,7 +90,7 @@ impl Register {
         if out.layout.descending {
             counts.reverse();
         }
-        let id = out.booking.counter_id(self.meaning.source);
+        let id = out.booking.counter_id(self.settings.source);
         let counts = Counts::new(&id, &counts, &out.layout.counter_options, out.report);
         self.book_advances(counts.explain(limits).advances(out.report), out);
     }
@@ -90,26 +100,31 @@ impl Register {
         let run = &mut self.counter;
         let descending = out.layout.descending;
         let length = run.counts.len();
-        if length < SMALLEST_PART {
+        if length < MIN_PART_READINGS {
             return;
         }
-        let [middle, late] = [length / 2, length - length / 8].map(|place| run.counts[place].at);
+
+        // The part ends between the middle of the readings and their last eighth.
+        let middle = run.counts[length / 2].at;
+        let late = run.counts[length - length / 8].at;
         let (side, times) = if descending {
             (Side::Before, late..middle)
         } else {
             (Side::After, middle..late)
         };
+
         let mut in_order = run.counts.clone();
         if descending {
             in_order.reverse();
         }
-        let id = out.booking.counter_id(self.meaning.source);
+        let id = out.booking.counter_id(self.settings.source);
         let counts = Counts::new(&id, &in_order, &out.layout.counter_options, out.report);
         let mut explained = counts.explain(run.limits);
         let Some(cut) = explained.postpone(side, &times) else {
             // They are all false, or repeats of a frozen logger.
             return run.counts.retain(|count| !times.contains(&count.at));
         };
+
         run.limits = explained.limits;
         run.counts = run
             .counts
@@ -126,15 +141,17 @@ impl Register {
             advances.reverse();
         }
 
-        // If a logger reads several meters in turn, the table's step is only the seconds from one meter to the next.
+        // A counter's step only decides which advances span a missing reading, and so are estimates.
         let step = match out.layout.step {
-            ..60 => usual_step(advances.iter().map(|advance| advance.seconds)),
+            ..MIN_COUNTER_STEP => usual_step(advances.iter().map(|advance| advance.seconds)),
             step => step,
         };
+        // Of its two readings, an advance takes the line and the flag of the one that is lower in the file.
         let lower_row = usize::from(!out.layout.descending);
         for advance in advances {
+            let (start, end) = advance.span;
             let amount = Amount {
-                span: advance.span,
+                span: TimeSpan { start, end },
                 energy: advance.energy,
                 estimated: advance.estimated[lower_row] || advance.spans_gap(step),
                 line: advance.places[lower_row].into(),

@@ -1,9 +1,20 @@
 //! Power that is logged whenever it changes, and holds from one row to the next.
 
-use super::{NEVER, Output, Reading, Register};
+use super::{NO_SUCH_TIME, Output, Reading, Register};
 use crate::base::error::Problem;
 use crate::base::timestamp::{IntervalLabel, Moment};
+use crate::layout::Layout;
 use crate::table::stamp::Stamp;
+use crate::table::time_span::TimeSpan;
+
+/// A row of such a log.
+#[derive(Clone, Copy)]
+pub(super) struct HeldPower {
+    /// In Unix seconds.
+    at: i64,
+    /// `None` if its cell has no number, such as `unavailable`.
+    reading: Option<Reading>,
+}
 
 impl Register {
     /// Books the time since the last row. A row without a `reading` begins a gap, and the last row has no duration.
@@ -16,7 +27,7 @@ impl Register {
         out: &mut Output<'_, '_, '_>,
     ) {
         if let Stamp::One(moment, label) = stamp
-            && let Err(reason) = self.book_held((moment, label), reading, out)
+            && let Err(reason) = self.book_held(moment, label, reading, out)
         {
             out.report.problem(Problem {
                 line,
@@ -27,45 +38,58 @@ impl Register {
 
     fn book_held(
         &mut self,
-        (moment, label): (Moment, IntervalLabel),
+        moment: Moment,
+        label: IntervalLabel,
         reading: Option<Reading>,
         out: &mut Output<'_, '_, '_>,
     ) -> Result<(), &'static str> {
-        let clock = &out.layout.clock;
-        let descending = out.layout.descending;
-        // Of a time that the clock shows twice, the one that keeps the rows in order is meant.
-        let times = [descending, !descending].map(|is_second| match moment {
-            Moment::Exact(seconds) => Some(seconds),
-            Moment::Local(local) => clock
-                .seconds(local, is_second)
-                .filter(|_| !clock.is_skipped(local)),
-        });
-        times[0].ok_or(NEVER)?;
-        let follows = |at: &i64| {
-            self.held
-                .is_none_or(|(last, _)| if descending { *at <= last } else { *at >= last })
-        };
-        let now = (
-            times
-                .into_iter()
-                .flatten()
-                .find(follows)
-                .ok_or("with `hold`, the rows must be in order of time")?,
-            reading,
-        );
-        let Some(before) = self.held.replace(now) else {
+        let at = self.time_in_order(moment, out.layout)?;
+        let current = HeldPower { at, reading };
+        let Some(previous) = self.held.replace(current) else {
             return Ok(());
         };
-        let (earlier, later) = if descending { (now, before) } else { (before, now) };
-        let power = if label == IntervalLabel::Start {
-            earlier.1
+
+        let (earlier, later) = if out.layout.descending {
+            (current, previous)
         } else {
-            later.1
+            (previous, current)
         };
-        if let Some(power) = power.filter(|_| earlier.0 < later.0) {
-            let amount = self.amount(&power, None, (earlier.0, later.0), out)?;
+        let power = match label {
+            IntervalLabel::Start => earlier.reading,
+            IntervalLabel::End => later.reading,
+        };
+        if let Some(power) = power
+            && earlier.at < later.at
+        {
+            let amount = self.amount(&power, None, TimeSpan::new(earlier.at, later.at), out)?;
             self.add(amount, out);
         }
         Ok(())
+    }
+
+    /// Unix seconds of a moment. Of a time that the clock shows twice, the one that keeps the rows in order
+    /// is meant.
+    fn time_in_order(&self, moment: Moment, layout: &Layout) -> Result<i64, &'static str> {
+        let descending = layout.descending;
+        let [nearer, farther] = [descending, !descending].map(|is_second| match moment {
+            Moment::Exact(seconds) => Some(seconds),
+            Moment::Local(local) if layout.clock.is_skipped(local) => None,
+            Moment::Local(local) => layout.clock.seconds(local, is_second),
+        });
+        let nearer = nearer.ok_or(NO_SUCH_TIME)?;
+
+        let follows = |at: &i64| {
+            self.held.is_none_or(|last| {
+                if descending {
+                    *at <= last.at
+                } else {
+                    *at >= last.at
+                }
+            })
+        };
+        std::iter::once(nearer)
+            .chain(farther)
+            .find(follows)
+            .ok_or("with `hold`, the rows must be in order of time")
     }
 }

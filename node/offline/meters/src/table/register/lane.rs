@@ -1,12 +1,13 @@
 //! The fast path of a register: many values at once, each the energy of a later quarter-hour than the one before.
 
 use super::{Reading, Register};
-use crate::base::energy::{EPOCH_SECONDS, Unit, epoch_of, span_of};
+use crate::base::energy::{EPOCH_SECONDS, Unit, epoch_of};
 use crate::base::number::Simple;
 use crate::layout::Layout;
 use crate::output::coverage::Epochs;
 use crate::output::grid::{Grid, Quarter};
 use crate::table::stamp::Stamp;
+use crate::table::time_span::TimeSpan;
 
 /// The time of a row that stands for exactly one quarter-hour.
 #[derive(Clone, Copy)]
@@ -18,9 +19,9 @@ pub(crate) struct RowTime {
 
 impl RowTime {
     /// `None` unless the usual span is a quarter-hour of the clock.
-    pub(crate) fn new(line: u64, stamp: Stamp, usual_span: Option<(i64, i64)>) -> Option<Self> {
-        let epoch = i32::try_from(epoch_of(usual_span?.0)).ok()?;
-        (usual_span == Some(span_of(epoch.into()))).then_some(Self { line, stamp, epoch })
+    pub(crate) fn new(line: u64, stamp: Stamp, usual_span: Option<TimeSpan>) -> Option<Self> {
+        let epoch = i32::try_from(epoch_of(usual_span?.start)).ok()?;
+        (usual_span == Some(TimeSpan::of_epoch(epoch))).then_some(Self { line, stamp, epoch })
     }
 }
 
@@ -40,7 +41,7 @@ pub(crate) struct Lane<'a> {
     waiting: Reading,
     /// The epoch of the waiting value.
     pub(crate) epoch: i32,
-    offset: i64,
+    utc_offset: i64,
     /// The epochs booked during the run.
     pub(crate) booked: Epochs,
 }
@@ -49,20 +50,20 @@ impl<'a> Lane<'a> {
     /// `None` unless the register waits with a quarter-hour's energy in this unit. The layout must be ascending, in quarter-hours.
     pub(crate) fn new(register: &'a mut Register, unit: Unit, layout: &Layout) -> Option<Self> {
         let waiting = register.waiting?;
-        let offset = register.offset?;
+        let utc_offset = register.utc_offset?;
         let time = RowTime::new(waiting.line, waiting.stamp, waiting.usual_span)?;
         // Later rows are whole quarter-hours away, so only the row before can shorten the value.
-        let is_regular = !register.meaning.is_counter
+        let is_regular = !register.settings.is_counter
             && register.pace.is_usual()
             && waiting.unit == unit
             && !unit.is_power()
             && unit.energy(waiting.number, EPOCH_SECONDS).is_some()
-            && register.jittered(&waiting, None, layout).is_none();
+            && register.jittered_length(&waiting, None, layout).is_none();
         is_regular.then(|| Self {
             register,
             waiting,
             epoch: time.epoch,
-            offset,
+            utc_offset,
             booked: Epochs::default(),
         })
     }
@@ -74,7 +75,7 @@ impl<'a> Lane<'a> {
 
     /// Its number in the booking.
     pub(crate) fn source(&self) -> usize {
-        self.register.meaning.source
+        self.register.settings.source
     }
 
     /// Does what [`Register::push`] does for each number in a column, but writes the amounts to a cleared column of the grid instead of
@@ -85,8 +86,9 @@ impl<'a> Lane<'a> {
         grid: &mut Grid,
         column: usize,
     ) {
+        // The loop works on local copies of the state, which are written back at the end.
         let register = &mut *self.register;
-        let meaning = register.meaning;
+        let settings = register.settings;
         let mut trend = register.trend;
         let Reading {
             unit,
@@ -97,48 +99,55 @@ impl<'a> Lane<'a> {
         } = self.waiting;
         let mut energy =
             (unit.energy(number, EPOCH_SECONDS)).expect("checked before the value began to wait");
-        let mut lossy = number.lossy();
+        let mut lossy_number = number.lossy();
         let mut epoch = self.epoch;
-        let offset = self.offset;
+        let offset = self.utc_offset;
+
         // The last number with its row, and the one before it.
         let mut last = None;
         let mut before = None;
         for (row, (time, next)) in numbers.enumerate() {
             let Some(decimal) = next.decimal() else { continue };
-            let (start, end) = span_of(epoch.into());
-            trend.add(lossy);
+
+            // Book the waiting value.
+            let TimeSpan { start, end } = TimeSpan::of_epoch(epoch);
+            trend.add(lossy_number);
             (register.daily).add((start + offset, end + offset), energy.lossy());
             self.booked.mark(epoch.into());
             let quarter = Quarter {
-                energy: meaning.direct(energy),
+                energy: settings.signed(energy),
                 line,
                 epoch,
                 estimated,
             };
             grid.set(row, column, quarter);
+
+            // This number waits in its place.
             energy = unit
                 .accepted_energy(*next)
                 .expect("checked when the row was parsed");
-            lossy = decimal.lossy();
+            lossy_number = decimal.lossy();
             line = time.line;
             estimated = false;
             epoch = time.epoch;
-            (last, before) = (Some((time, next)), last);
+            before = last;
+            last = Some((time, next));
         }
+
         let Some((last, Some(number))) = last.map(|(time, number)| (time, number.decimal())) else {
             return;
         };
         let before = before.map(|(time, _)| time);
-        let (_, booked_until) = span_of(before.map_or(self.epoch, |time| time.epoch).into());
+        let last_booked = before.map_or(self.epoch, |time| time.epoch);
         self.epoch = epoch;
         register.trend = trend;
         register.previous = Some(before.map_or(self.waiting.stamp, |time| time.stamp));
-        register.last = Some((booked_until, EPOCH_SECONDS));
+        register.last_span = Some(TimeSpan::of_epoch(last_booked));
         self.waiting = Reading {
             line,
             stamp: last.stamp,
             step: EPOCH_SECONDS,
-            usual_span: Some(span_of(last.epoch.into())),
+            usual_span: Some(TimeSpan::of_epoch(last.epoch)),
             number,
             unit,
             estimated,

@@ -11,6 +11,9 @@ use crate::layout::shape::Daily;
 use crate::layout::{Layout, Series};
 use crate::output::report::Report;
 
+/// A key with this many digits is the number of a meter, and not a name.
+const MIN_ID_DIGITS: usize = 6;
+
 /// Where a direction comes from. The weaker that is, the less evidence raises a question.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Basis {
@@ -42,7 +45,8 @@ pub(super) struct Direction {
 pub(super) struct Clues<'a> {
     pub(super) series: &'a Series,
     /// The direction of its type of row, and whether a layout states that.
-    pub(super) of_row: Option<(Flow, bool)>,
+    pub(super) row_flow: Option<Flow>,
+    pub(super) is_row_flow_stated: bool,
     /// Its register, or else its heading.
     pub(super) name: &'a str,
     pub(super) heading: &'a str,
@@ -56,55 +60,46 @@ pub(super) struct Clues<'a> {
 impl Clues<'_> {
     pub(super) fn decide(&self, layout: &Layout, report: &mut Report) -> Direction {
         let Self {
-            series, name, meter, ..
+            series,
+            name,
+            meter,
+            row_flow,
+            ..
         } = *self;
         let words = Some(Heading::read(name))
             .filter(|words| words.flow().is_some())
             .unwrap_or_else(|| Heading::read(&series.label));
-        let of_row = self.of_row.map(|(flow, _)| flow);
-        let is_stated = self.of_row.is_some_and(|(_, is_stated)| is_stated)
-            || series.is_flow_stated && of_row.is_none_or(|own| Some(own) == series.flow);
-        let own_point = match self.key {
-            Some(key) if of_row.is_some() || layout.series.len() == 1 => {
-                Point::Registers(vec![key.to_owned()])
-            }
-            _ if self.heading.is_empty() && layout.series.len() == 1 => Key::Flow.into(),
-            _ => Point::Columns(vec![self.heading.to_owned()]),
-        };
-        // Meters with names instead of numbers often differ in their direction.
-        let is_uniform = of_row.is_none()
-            && layout.series.len() == 1
-            && self
-                .key
-                .is_none_or(|key| key.bytes().filter(u8::is_ascii_digit).count() >= 6);
-        let point = if is_uniform {
+        let is_stated = row_flow.is_some() && self.is_row_flow_stated
+            || series.is_flow_stated && row_flow.is_none_or(|own| Some(own) == series.flow);
+        let own_point = self.own_point(layout);
+        let point = if self.is_uniform(layout) {
             Key::Flow.into()
         } else {
             own_point.clone()
         };
-        let (flow, basis) = match of_row.or(series.flow) {
+
+        let (flow, basis) = match row_flow.or(series.flow) {
             Some(flow) if is_stated || series.spare_for.is_some() => {
                 report.settle(
                     if is_stated { Reason::Stated } else { Reason::Known },
                     "whether energy is drawn or fed in",
                 );
+                // A guess that a layout has saved is still checked against the shape.
                 let is_saved_guess = series.is_flow_saved
-                    && of_row.is_none()
+                    && row_flow.is_none()
                     && words.flow() == Some(flow)
                     && flow == Flow::Drawn
                     && words.has_doubtful_flow();
-                (
-                    flow,
-                    if is_saved_guess {
-                        Basis::Usual
-                    } else {
-                        Basis::Stated
-                    },
-                )
+                let basis = if is_saved_guess {
+                    Basis::Usual
+                } else {
+                    Basis::Stated
+                };
+                (flow, basis)
             }
             Some(flow) if Heading::read(name).is_ambiguous() => {
                 // Detection has recorded the other cases.
-                if of_row.is_none() && flow == Flow::FedIn {
+                if row_flow.is_none() && flow == Flow::FedIn {
                     report.decide(assumption(point, name, flow));
                 }
                 (flow, Basis::Ambiguous)
@@ -119,27 +114,47 @@ impl Clues<'_> {
             }
             None => self.by_meter(point, report),
         };
+
         Direction {
             flow,
             basis,
             meter: meter.to_owned(),
             is_part: words.is_part(),
             point: own_point,
-            follows_option: of_row.is_none(),
+            follows_option: row_flow.is_none(),
         }
+    }
+
+    /// Where a layout states the direction of this register alone.
+    fn own_point(&self, layout: &Layout) -> Point {
+        let is_only_series = layout.series.len() == 1;
+        match self.key {
+            Some(key) if self.row_flow.is_some() || is_only_series => Point::Registers(vec![key.to_owned()]),
+            _ if self.heading.is_empty() && is_only_series => Key::Flow.into(),
+            _ => Point::Columns(vec![self.heading.to_owned()]),
+        }
+    }
+
+    /// Whether one `flow` is likely to fit the whole table. Meters with names instead of numbers often differ
+    /// in their direction.
+    fn is_uniform(&self, layout: &Layout) -> bool {
+        let is_id = |key: &str| key.bytes().filter(u8::is_ascii_digit).count() >= MIN_ID_DIGITS;
+        self.row_flow.is_none() && layout.series.len() == 1 && self.key.is_none_or(is_id)
     }
 
     /// A meter may be named after what it counts: `sensor.energy_export`.
     fn by_meter(&self, point: Point, report: &mut Report) -> (Flow, Basis) {
         let words = Heading::read(self.meter);
-        let Some(flow) = (if self.has_own_meter {
+        let flow = if self.has_own_meter {
             words.flow()
         } else {
             flow_of_title(self.meter)
-        }) else {
+        };
+        let Some(flow) = flow else {
             report.decide(assumption(point, self.name, Flow::Drawn));
             return (Flow::Drawn, Basis::Default);
         };
+
         let is_known = self.has_own_meter && words.has_direction_word() && !words.has_doubtful_flow();
         let point = self
             .key
@@ -174,7 +189,11 @@ fn assumption(point: Point, name: &str, flow: Flow) -> Assumption {
 }
 
 /// A register's name, direction and mean day.
-type Shape<'a> = (&'a str, &'a Direction, &'a Daily);
+pub(super) struct Shape<'a> {
+    pub(super) name: &'a str,
+    pub(super) direction: &'a Direction,
+    pub(super) daily: &'a Daily,
+}
 
 /// Asks about all registers of a table whose shape contradicts their direction.
 pub(super) fn check(all: &[Shape<'_>], layout: &Layout, report: &mut Report) -> Result<(), Error> {
@@ -184,69 +203,76 @@ pub(super) fn check(all: &[Shape<'_>], layout: &Layout, report: &mut Report) -> 
         .iter()
         .filter(|one| is_contradicted(one, all, is_anywhere))
         .collect();
-    let Some((name, first, _)) = doubtful.first() else {
-        for (name, own, daily) in all {
-            if (own.flow, own.basis) == (Flow::Drawn, Basis::Named) && !own.is_part && daily.is_solar() {
+    let Some(first) = doubtful.first() else {
+        for shape in all {
+            let own = shape.direction;
+            if (own.flow, own.basis) == (Flow::Drawn, Basis::Named) && !own.is_part && shape.daily.is_solar()
+            {
                 report.decide(Assumption::guess(
                     own.point.clone(),
-                    format!("{name} is drawn, although it follows the sun"),
+                    format!("{} is drawn, although it follows the sun", shape.name),
                 ));
             }
         }
         return Ok(());
     };
-    let finding = match first.flow {
+
+    let name = first.name;
+    let finding = match first.direction.flow {
         Flow::Drawn => format!(
             "{name} could be drawn or fed in: it is almost zero for half of the day and peaks like a solar roof"
         ),
         Flow::FedIn => format!("{name} could be drawn or fed in: it flows at night too"),
     };
-    if all.len() == 1 && first.follows_option {
+    if all.len() == 1 && first.direction.follows_option {
         return Err(Error::ask(Key::Flow, finding, Advice::choices(Key::Flow)));
     }
+
     // If one direction of a meter is wrong, the other probably is too.
-    let mut point = first.point.clone();
-    for (_, own, _) in all
-        .iter()
-        .filter(|(_, own, _)| doubtful.iter().any(|(_, other, _)| other.meter == own.meter))
-    {
-        point.extend(own.point.clone());
-    }
-    let entries = match &point {
-        Point::Registers(names) => BTreeSet::from_iter(names)
-            .into_iter()
-            .map(|name| format!("{} = \"?\"", toml::Value::from(name.as_str())))
-            .collect::<Vec<_>>(),
-        _ => {
-            return Err(Error::ask(
-                point,
-                finding,
-                Advice::layout("`columns` that give each column's flow"),
-            ));
+    let mut point = first.direction.point.clone();
+    for Shape { direction, .. } in all {
+        if doubtful
+            .iter()
+            .any(|other| other.direction.meter == direction.meter)
+        {
+            point.extend(direction.point.clone());
         }
+    }
+    let advice = advice_to_state_flows(&point);
+    Err(Error::ask(point, finding, advice))
+}
+
+fn advice_to_state_flows(point: &Point) -> Advice {
+    let Point::Registers(names) = point else {
+        return Advice::layout("`columns` that give each column's flow");
     };
-    Err(Error::ask(
-        point,
-        finding,
-        Advice::layout(format!(
-            "registers = {{ {} }} # each is \"drawn\" or \"fed-in\"",
-            entries.join(", ")
-        )),
+    let entries: Vec<String> = BTreeSet::from_iter(names)
+        .into_iter()
+        .map(|name| format!("{} = \"?\"", toml::Value::from(name.as_str())))
+        .collect();
+    Advice::layout(format!(
+        "registers = {{ {} }} # each is \"drawn\" or \"fed-in\"",
+        entries.join(", ")
     ))
 }
 
-fn is_contradicted((_, own, daily): &Shape<'_>, all: &[Shape<'_>], is_anywhere: bool) -> bool {
-    let is_alone = || all.iter().filter(|(.., daily)| !daily.is_zero()).nth(1).is_none();
+/// Whether a register's mean day is evidence enough against its direction, given the [`Basis`] of that.
+/// `is_anywhere` if the table's noon need not be the meter's.
+fn is_contradicted(shape: &Shape<'_>, all: &[Shape<'_>], is_anywhere: bool) -> bool {
+    let own = shape.direction;
+    let daily = shape.daily;
+    let is_alone = || all.iter().filter(|one| !one.daily.is_zero()).nth(1).is_none();
     let feed_in = || {
         all.iter()
-            .filter(|(_, other, _)| other.flow == Flow::FedIn && other.meter == own.meter)
-            .map(|(.., daily)| *daily)
+            .filter(|other| other.direction.flow == Flow::FedIn && other.direction.meter == own.meter)
+            .map(|other| other.daily)
     };
     let is_by_day = || daily.is_diurnal() || daily.is_solar_with_trickle();
     let is_swapped = || is_by_day() && feed_in().any(Daily::runs_at_night);
     // A house with a roof draws nothing around noon, which is a roof's shape at the opposite longitude.
     let is_roof_elsewhere =
         || is_anywhere && daily.is_solar_anywhere() && !feed_in().any(Daily::is_solar_anywhere);
+
     match (own.flow, own.basis) {
         (Flow::Drawn, Basis::Default | Basis::Ambiguous) => is_by_day() || is_roof_elsewhere(),
         (Flow::Drawn, Basis::Usual) => {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::direction::{self, Direction};
+use super::direction::{self, Direction, Shape};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
 use crate::base::energy::{Flow, Unit};
@@ -15,9 +15,12 @@ use crate::output::balance::unmetered;
 use crate::output::report::{Report, Skipped};
 use crate::table::booking::{Booking, Source};
 use crate::table::register::{Output, Register, RegisterSettings};
+use crate::table::time_span::HOUR;
 
 /// After this many values, a table's counters book a part of their readings.
-const PART: usize = if cfg!(test) { 3_000 } else { 500_000 };
+const MAX_VALUES_PER_PART: usize = if cfg!(test) { 3_000 } else { 500_000 };
+/// An erratic counter is a question only if it falls at least this often.
+const MIN_ERRATIC_FALLS: usize = 8;
 
 /// One register of a meter.
 struct Place {
@@ -40,11 +43,66 @@ pub(super) struct Kind {
     pub(super) last_line: u64,
     /// One for each check that spans rows.
     pub(super) tallies: Vec<Tally>,
-    counts: Result<RowMeaning, String>,
+    /// What its rows measure, or their name if that is unknown.
+    meaning: Result<RowMeaning, String>,
     /// If its rows are of a battery or the grid: the types of row that a number other than 0 in them puts in doubt.
     pub(super) doubts: Vec<String>,
-    /// For each series the places of its energy and of its power.
-    places: Vec<[Option<usize>; 2]>,
+    /// One for each series.
+    places: Vec<SeriesPlaces>,
+}
+
+/// A series' indices in [`Places::places`]. It can have both, since the unit may differ from row to row.
+#[derive(Clone, Copy, Default)]
+struct SeriesPlaces {
+    energy: Option<usize>,
+    power: Option<usize>,
+}
+
+impl SeriesPlaces {
+    #[inline]
+    fn of_unit(&mut self, unit: Unit) -> &mut Option<usize> {
+        if unit.is_power() {
+            &mut self.power
+        } else {
+            &mut self.energy
+        }
+    }
+}
+
+/// What a type of row says about its energy. The default says nothing.
+#[derive(Default)]
+struct RowEnergy<'a> {
+    flow: Option<Flow>,
+    is_flow_stated: bool,
+    label: &'a str,
+    rank: Rank,
+}
+
+impl RowEnergy<'_> {
+    /// The rank of such rows in a series, as far as it doesn't depend on their unit.
+    fn rank_in(&self, series: &Series, layout: &Layout) -> Rank {
+        Rank {
+            is_daily: layout.is_daily,
+            measure: self.rank.measure.max(series.rank.measure),
+            form: self.rank.form.max(series.rank.form.min(Form::Counter)),
+            is_part: self.rank.is_part || series.rank.is_part,
+            ..self.rank
+        }
+    }
+
+    /// The label under which such rows are booked in a series.
+    fn label_in(&self, series: &Series, layout: &Layout) -> String {
+        let is_opposite = |other: &Series| other.flow != series.flow && other.meter == series.meter;
+        match (self.label, series.label.as_str()) {
+            ("", "") => "energy".to_owned(),
+            ("", only) | (only, "") => only.to_owned(),
+            // A register that is a tariff, beside a column for each direction.
+            (register, column) if self.flow.is_none() && layout.series.iter().any(is_opposite) => {
+                format!("{column} {register}")
+            }
+            (register, _) => register.to_owned(),
+        }
+    }
 }
 
 impl Kind {
@@ -69,17 +127,49 @@ impl Kind {
         Ok(())
     }
 
-    /// The unit that the register names; `None` if such rows are skipped.
-    #[expect(clippy::option_option, reason = "a register need not name a unit")]
-    pub(super) fn unit(&self) -> Result<Option<Option<Unit>>, String> {
-        match &self.counts {
-            Ok(RowMeaning::Energy { unit, .. }) => Ok(Some(*unit)),
-            Ok(RowMeaning::Nothing { .. }) => Ok(None),
+    /// The unit that the register names, if it names one.
+    pub(super) fn unit(&self) -> Option<Unit> {
+        match &self.meaning {
+            Ok(RowMeaning::Energy { unit, .. }) => *unit,
+            _ => None,
+        }
+    }
+
+    fn energy(&self) -> RowEnergy<'_> {
+        match &self.meaning {
+            Ok(RowMeaning::Energy {
+                flow,
+                is_stated,
+                label,
+                rank,
+                ..
+            }) => RowEnergy {
+                flow: *flow,
+                is_flow_stated: *is_stated,
+                label,
+                rank: *rank,
+            },
+            _ => RowEnergy::default(),
+        }
+    }
+
+    /// Whether such rows are taken or skipped; an error if they are of an unknown type.
+    pub(super) fn is_taken(&self) -> Result<bool, String> {
+        match &self.meaning {
+            Ok(RowMeaning::Energy { .. }) => Ok(true),
+            Ok(RowMeaning::Nothing { .. }) => Ok(false),
             Err(kind) => Err(format!(
                 "{kind:?} could be drawn, fed in or something else: name its direction in a layout's `registers`"
             )),
         }
     }
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct PlaceKey {
+    /// Its number in the [`Booking`].
+    source: usize,
+    series: usize,
 }
 
 /// The registers of a table.
@@ -94,13 +184,14 @@ pub(super) struct Places {
     is_listed: bool,
     /// By the cells that tell rows apart.
     keys: BTreeMap<String, usize>,
+    /// The key of the current row. Its allocation is reused.
     key: String,
     /// The type of the last row.
     last: usize,
     pub(super) kinds: Vec<Kind>,
     places: Vec<Place>,
     /// Rows that differ only in what the label leaves out share a place.
-    shared: BTreeMap<(usize, usize), usize>,
+    shared: BTreeMap<PlaceKey, usize>,
     /// The number of values since the counters last booked.
     values: usize,
 }
@@ -141,9 +232,10 @@ impl Places {
         if let Some(kind) = self.keys.get(&self.key) {
             return *kind;
         }
+
         let row = RowType::of(&layout.descriptors, cells);
-        let counts = layout.registers.counts(&row);
-        if let Ok(RowMeaning::Nothing { what, reason }) = &counts {
+        let meaning = layout.registers.counts(&row);
+        if let Ok(RowMeaning::Nothing { what, reason }) = &meaning {
             let may_be_load = *reason == Exclusion::Battery && Heading::read(what).may_be_battery_load();
             if may_be_load {
                 report.decide(Assumption::guess(
@@ -156,6 +248,7 @@ impl Places {
                 _ => Skipped::new(Reason::Known.only_if(!may_be_load), what, reason.text()),
             });
         }
+
         self.keys.insert(self.key.clone(), self.kinds.len());
         self.kinds.push(Kind {
             key: self.key.clone(),
@@ -164,8 +257,8 @@ impl Places {
             doubts: layout.registers.put_in_doubt_by(&row),
             tallies: vec![Tally::default(); layout.checks.across_rows.len()],
             row,
-            counts,
-            places: vec![[None; 2]; layout.series.len()],
+            meaning,
+            places: vec![SeriesPlaces::default(); layout.series.len()],
         });
         self.kinds.len() - 1
     }
@@ -174,30 +267,43 @@ impl Places {
     #[inline]
     pub(super) fn register(
         &mut self,
-        (kind, series): (usize, usize),
+        kind: usize,
+        series: usize,
         unit: Unit,
         heading: &str,
         out: &mut Output<'_, '_, '_>,
     ) -> &mut Register {
         self.values += 1;
-        let form = usize::from(unit.is_power());
-        let place = self.kinds[kind].places[series][form].unwrap_or_else(|| {
-            let place = self.open(kind, &out.layout.series[series], unit, heading, out);
-            let next = self.places.len();
-            let at = *self
-                .shared
-                .entry((place.register.meaning.source, series))
-                .or_insert(next);
-            self.places.extend((at == next).then_some(place));
-            self.kinds[kind].places[series][form] = Some(at);
-            at
+        let index = match *self.kinds[kind].places[series].of_unit(unit) {
+            Some(index) => index,
+            None => self.add_place(kind, series, unit, heading, out),
+        };
+        &mut self.places[index].register
+    }
+
+    /// Gives a type of row its place in a series, and returns the index of that.
+    #[cold]
+    fn add_place(
+        &mut self,
+        kind: usize,
+        series: usize,
+        unit: Unit,
+        heading: &str,
+        out: &mut Output<'_, '_, '_>,
+    ) -> usize {
+        let place = self.open(&self.kinds[kind], &out.layout.series[series], unit, heading, out);
+        let source = place.register.settings.source;
+        let index = *self.shared.entry(PlaceKey { source, series }).or_insert_with(|| {
+            self.places.push(place);
+            self.places.len() - 1
         });
-        &mut self.places[place].register
+        *self.kinds[kind].places[series].of_unit(unit) = Some(index);
+        index
     }
 
     /// The register of a type of row in a series of power, if it has had a value.
     pub(super) fn power_register(&mut self, kind: usize, series: usize) -> Option<&mut Register> {
-        Some(&mut self.places[self.kinds[kind].places[series][1]?].register)
+        Some(&mut self.places[self.kinds[kind].places[series].power?].register)
     }
 
     /// For each series, the register of its energy in the last row's type, if it has had a value.
@@ -205,7 +311,7 @@ impl Places {
         let mut all: Vec<_> = (self.places.iter_mut())
             .map(|place| Some(&mut place.register))
             .collect();
-        (self.kinds[self.last].places.iter()).map(move |[energy, _]| all[(*energy)?].take())
+        (self.kinds[self.last].places.iter()).map(move |places| all[places.energy?].take())
     }
 
     /// The type of the last row.
@@ -213,111 +319,73 @@ impl Places {
         self.kinds.get_mut(self.last)
     }
 
-    #[cold]
+    /// Decides the meter, name, direction and rank of a new register, and declares it to the booking.
     fn open(
         &self,
-        kind: usize,
+        kind: &Kind,
         series: &Series,
         unit: Unit,
         heading: &str,
         out: &mut Output<'_, '_, '_>,
     ) -> Place {
-        let Kind { row, counts, .. } = &self.kinds[kind];
-        let (of_row, is_stated, label, rank) = match counts {
-            Ok(RowMeaning::Energy {
-                flow,
-                is_stated,
-                label,
-                rank,
-                ..
-            }) => (*flow, *is_stated, label.as_str(), *rank),
-            _ => (None, false, "", Rank::default()),
+        let layout = out.layout;
+        let row = &kind.row;
+        let of_row = kind.energy();
+        let own_meter = if row.meter.is_empty() {
+            series.meter.as_ref()
+        } else {
+            Some(&row.meter)
         };
-        let own = Some(&row.meter)
-            .filter(|meter| !meter.is_empty())
-            .or(series.meter.as_ref());
-        let meter = own.unwrap_or(&self.meter);
-        if own.is_none() && self.is_after_file {
+        let meter = own_meter.unwrap_or(&self.meter);
+        if own_meter.is_none() && self.is_after_file {
             out.report.called = Some(meter.clone());
         }
-        let name = [label, heading, "the table"]
+        let name = [of_row.label, heading, "the table"]
             .into_iter()
             .find(|name| !name.is_empty())
             .unwrap_or_default();
         let key = [row.name(), row.meter.clone()]
             .into_iter()
             .find(|key| !key.is_empty());
+
         let clues = direction::Clues {
             series,
-            of_row: of_row.map(|flow| (flow, is_stated)),
+            row_flow: of_row.flow,
+            is_row_flow_stated: of_row.is_flow_stated,
             name,
             heading,
             key: key.as_deref(),
             meter,
-            has_own_meter: own.is_some(),
+            has_own_meter: own_meter.is_some(),
         };
-        let direction = clues.decide(out.layout, out.report);
+        let direction = clues.decide(layout, out.report);
         let flow = direction.flow;
-        let is_added = self.is_listed && label.is_empty() && adds_to_energy(out.layout, series);
-        if is_added {
-            out.report.decide(
-                Assumption::inferred(
-                    Point::Other,
-                    format!("{name} is a further load, which adds to the energy"),
-                    Advice::words("a layout that ignores it"),
-                )
-                .because(Reason::Stated),
-            );
+
+        // Power normally yields to the energy beside it. A further load ranks as energy, so that the two add
+        // up.
+        let is_further_load = self.is_listed && of_row.label.is_empty() && adds_to_energy(layout, series);
+        let mut rank = of_row.rank_in(series, layout);
+        if is_further_load {
+            let what = format!("{name} is a further load, which adds to the energy");
+            let assumption =
+                Assumption::inferred(Point::Other, what, Advice::words("a layout that ignores it"));
+            out.report.decide(assumption.because(Reason::Stated));
+        } else {
+            report_power_beside_energy(series, name, out);
+            if unit.is_power() {
+                rank.form = Form::Power;
+            }
         }
-        let is_energy_beside =
-            |other: &Series| !other.is_power() && (other.flow, &other.meter) == (series.flow, &series.meter);
-        if series.is_power()
-            && !is_added
-            && series.spare_for.is_none()
-            && out.layout.series.iter().any(is_energy_beside)
-        {
-            let what = format!("{name} is the power of the energy beside it");
-            out.report.decide(
-                Assumption::inferred(Point::Other, what, Advice::layout("a `meter` for each column"))
-                    .strict(Strict::Passes),
-            );
-        }
-        let rank = Rank {
-            is_daily: out.layout.is_daily,
-            measure: rank.measure.max(series.rank.measure),
-            form: if unit.is_power() && !is_added {
-                Form::Power
-            } else {
-                rank.form.max(series.rank.form.min(Form::Counter))
-            },
-            is_part: rank.is_part || series.rank.is_part,
-            ..rank
-        };
-        let has_both_ways = !label.is_empty()
-            && of_row.is_none()
-            && out
-                .layout
-                .series
-                .iter()
-                .any(|other| other.flow != series.flow && other.meter == series.meter);
-        let is_counter = !unit.is_power()
-            && out
-                .layout
-                .counters
-                .has(series.spare_for.unwrap_or(series.column), &row.register);
+
+        let main_column = series.spare_for.unwrap_or(series.column);
+        let is_counter = !unit.is_power() && layout.counters.has(main_column, &row.register);
         out.booking.awaits_counters |= is_counter;
-        let source = out.booking.source(Source {
+        let source = out.booking.add_source(Source {
             meter: meter.clone(),
-            label: match (label, series.label.as_str()) {
-                ("", "") => "energy".to_owned(),
-                ("", own) | (own, "") => own.to_owned(),
-                // A register that is a tariff, beside a column for each direction.
-                (register, own) if has_both_ways => format!("{own} {register}"),
-                (register, _) => register.to_owned(),
-            },
+            label: of_row.label_in(series, layout),
             heading: heading.to_owned(),
             register: row.name(),
-            name: if rank.form == Form::Power && !label.is_empty() && !name.contains('W') {
+            name: if rank.form == Form::Power && !of_row.label.is_empty() && !name.contains('W') {
                 format!("{name} in {unit}")
             } else {
                 name.to_owned()
@@ -325,25 +393,29 @@ impl Places {
             flow,
             rank,
             table: self.table,
-            may_have_sums: out.layout.step <= 3_600
-                && matches!(out.layout.when, TimeColumns::Between(..))
+            may_have_sums: layout.step <= HOUR
+                && matches!(layout.when, TimeColumns::Between(..))
                 && !is_counter,
             is_compared: !(is_counter || series.is_listed && series.spare_for.is_some()),
             is_explained: series.spare_for.is_some() && (series.is_listed || is_counter || unit.is_power())
                 || unit.is_power() && Heading::read(name).is_peak(),
             adds: series.is_listed || Heading::read(name).is_part() || Heading::read(&series.label).is_part(),
         });
+
+        // Where a column's consumption is inverted, its rows of feed-in may have either sign.
+        let follows_column_sign = flow == Flow::Drawn || series.flow == Some(flow);
         Place {
             register: Register::new(RegisterSettings {
                 source,
                 flow,
-                // Where a column's consumption is inverted, its rows of feed-in may have either sign.
-                positive_is_fed_in: series
-                    .positive_is_fed_in
-                    .filter(|_| flow == Flow::Drawn || series.flow == Some(flow)),
+                positive_is_fed_in: if follows_column_sign {
+                    series.positive_is_fed_in
+                } else {
+                    None
+                },
                 is_counter,
             }),
-            name: if own.is_some() {
+            name: if own_meter.is_some() {
                 format!("{name} of {meter}")
             } else {
                 name.to_owned()
@@ -358,13 +430,35 @@ impl Places {
     /// Bounds the memory for the readings of counters.
     #[inline]
     pub(super) fn relieve_counters(&mut self, out: &mut Output<'_, '_, '_>) {
-        if self.values >= PART && out.booking.awaits_counters {
+        if self.values >= MAX_VALUES_PER_PART && out.booking.awaits_counters {
             self.values = 0;
-            self.places
-                .iter_mut()
-                .for_each(|place| place.register.book_part(out));
+            for place in &mut self.places {
+                place.register.book_part(out);
+            }
             out.booking.follow_counters(out.report);
         }
+    }
+
+    /// Asks about the earliest row that refutes a check across rows, and then about each house's balance.
+    fn finish_tallies(&mut self, layout: &Layout, report: &mut Report) -> Result<(), Error> {
+        let mut refuted = Vec::new();
+        for kind in &mut self.kinds {
+            for (tally, check) in kind.tallies.iter_mut().zip(&layout.checks.across_rows) {
+                if let Some(line) = tally.finish(check, layout.step) {
+                    refuted.push((line, check));
+                }
+            }
+        }
+        if let Some((line, check)) = refuted.into_iter().min_by_key(|(line, _)| *line) {
+            return Err(layout.checks.question(check, line));
+        }
+
+        for kind in &self.kinds {
+            for (tally, check) in kind.tallies.iter().zip(&layout.checks.across_rows) {
+                layout.checks.review_balance(check, &tally.house, report)?;
+            }
+        }
+        Ok(())
     }
 
     /// Books the last values, and asks where the numbers contradict what was inferred.
@@ -374,19 +468,8 @@ impl Places {
         booking: &mut Booking<'_, '_>,
         report: &mut Report,
     ) -> Result<(), Error> {
-        let tallies = self
-            .kinds
-            .iter_mut()
-            .flat_map(|kind| kind.tallies.iter_mut().zip(&layout.checks.across_rows));
-        let refuted = tallies.filter_map(|(tally, check)| Some((tally.finish(check, layout.step)?, check)));
-        if let Some((line, check)) = refuted.min_by_key(|(line, _)| *line) {
-            return Err(layout.checks.question(check, line));
-        }
-        for kind in &self.kinds {
-            for (tally, check) in kind.tallies.iter().zip(&layout.checks.across_rows) {
-                layout.checks.review_balance(check, &tally.house, report)?;
-            }
-        }
+        self.finish_tallies(layout, report)?;
+
         let mut out = Output {
             layout,
             booking,
@@ -394,21 +477,39 @@ impl Places {
         };
         // A counter may still hold many readings, and a fallback must come after the values that take precedence over it.
         self.places.sort_by_key(|place| place.rank);
-        self.places
-            .iter_mut()
-            .for_each(|place| place.register.finish(&mut out));
+        for place in &mut self.places {
+            place.register.finish(&mut out);
+        }
         booking.follow_counters(report);
         booking.awaits_counters = false;
-        let is_alone = self.places.len() == 1;
+
         let shapes: Vec<_> = self
             .places
             .iter()
-            .map(|place| (place.name.as_str(), &place.direction, &place.register.daily))
+            .map(|place| Shape {
+                name: &place.name,
+                direction: &place.direction,
+                daily: &place.register.daily,
+            })
             .collect();
         direction::check(&shapes, layout, report)?;
+
+        let is_alone = self.places.len() == 1;
         self.places
             .iter()
             .try_for_each(|place| place.check_counter(layout, is_alone))
+    }
+}
+
+/// Records the assumption that a column of power repeats its meter's column of energy, if it has one.
+fn report_power_beside_energy(series: &Series, name: &str, out: &mut Output<'_, '_, '_>) {
+    let is_its_energy =
+        |other: &Series| !other.is_power() && other.flow == series.flow && other.meter == series.meter;
+    if series.is_power() && series.spare_for.is_none() && out.layout.series.iter().any(is_its_energy) {
+        let what = format!("{name} is the power of the energy beside it");
+        let assumption =
+            Assumption::inferred(Point::Other, what, Advice::layout("a `meter` for each column"));
+        out.report.decide(assumption.strict(Strict::Passes));
     }
 }
 
@@ -417,6 +518,7 @@ fn adds_to_energy(layout: &Layout, power: &Series) -> bool {
     if !power.is_power() || power.spare_for.is_some() || power.rank.form == Form::Power {
         return false;
     }
+
     let names_load = |heading: &Heading| {
         !(heading.topic().is_empty()
             || heading.is_power()
@@ -430,6 +532,7 @@ fn adds_to_energy(layout: &Layout, power: &Series) -> bool {
     if own.is_peak() || own.is_momentary() || own.is_power() || own.flow().is_none() && !names_load(&own) {
         return false;
     }
+
     let mut energies = layout
         .series
         .iter()
@@ -441,22 +544,30 @@ fn adds_to_energy(layout: &Layout, power: &Series) -> bool {
 }
 
 impl Place {
-    fn answer(&self, says: &str) -> Option<Advice> {
+    /// The entry of a layout that leaves this register out, if it can have one.
+    fn advice_to_ignore(&self) -> Option<Advice> {
         let key = toml::Value::from(self.key.as_deref()?);
-        Some(Advice::layout(format!("registers = {{ {key} = \"{says}\" }}")))
+        Some(Advice::layout(format!("registers = {{ {key} = \"ignore\" }}")))
     }
 
+    /// Asks if the numbers contradict the inference that they are a counter's readings, or that they aren't.
     fn check_counter(&self, layout: &Layout, is_alone: bool) -> Result<(), Error> {
+        if layout.counters.is_stated || matches!(layout.when, TimeColumns::Day { .. }) {
+            return Ok(());
+        }
+
         let trend = &self.register.trend;
-        let is_counter = self.register.meaning.is_counter;
-        let finding = match is_counter {
-            _ if layout.counters.is_stated || matches!(layout.when, TimeColumns::Day { .. }) => return Ok(()),
-            true if trend.is_erratic() && trend.falls >= 8 => "falls too often for a counter",
-            false if trend.is_clearly_a_counter() && !self.is_power => "only ever rises like a counter",
-            _ => return Ok(()),
+        let is_counter = self.register.settings.is_counter;
+        let finding = if is_counter && trend.is_erratic() && trend.falls >= MIN_ERRATIC_FALLS {
+            "falls too often for a counter"
+        } else if !is_counter && trend.is_clearly_a_counter() && !self.is_power {
+            "only ever rises like a counter"
+        } else {
+            return Ok(());
         };
-        Err(match self.answer("ignore").filter(|_| !is_alone) {
-            Some(answer) => Error::ask(
+
+        Err(match self.advice_to_ignore() {
+            Some(answer) if !is_alone => Error::ask(
                 Point::Other,
                 format!(
                     "{} {finding}, unlike the rest of its table, and needs a file of its own",
@@ -464,7 +575,7 @@ impl Place {
                 ),
                 answer,
             ),
-            None => Error::ask(
+            _ => Error::ask(
                 Key::Counter,
                 format!("{} {finding}", self.name),
                 Advice::choices(Key::Counter),

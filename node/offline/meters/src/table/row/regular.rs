@@ -12,9 +12,9 @@ use crate::table::stamp::Stamp;
 
 /// Cells in a block, unless that gives fewer or more rows than these. Each block loads the state of every register into the
 /// processor's caches again, so a wide table needs many rows in it.
-const CELLS: usize = if cfg!(test) { 100 } else { 100_000 };
-const FEWEST_ROWS: usize = 8;
-const MOST_ROWS: usize = 256;
+const BLOCK_CELLS: usize = if cfg!(test) { 100 } else { 100_000 };
+const MIN_BLOCK_ROWS: usize = 8;
+const MAX_BLOCK_ROWS: usize = 256;
 
 /// Where and how the numbers of a lane are written.
 pub(super) struct Column {
@@ -65,7 +65,7 @@ impl Parser<'_> {
     pub(super) fn fill(&mut self, block: &mut Block, rows: &mut Lookahead<'_>) -> bool {
         block.times.clear();
         block.numbers.clear();
-        for _ in 0..(CELLS / self.columns.len()).clamp(FEWEST_ROWS, MOST_ROWS) {
+        for _ in 0..(BLOCK_CELLS / self.columns.len()).clamp(MIN_BLOCK_ROWS, MAX_BLOCK_ROWS) {
             let Some(time) = (rows.peek()).and_then(|(line, row)| self.row(line, row, &mut block.numbers))
             else {
                 block.numbers.truncate(block.times.len() * self.columns.len());
@@ -87,23 +87,27 @@ impl Parser<'_> {
                 .filter(|text| text.starts_with(|c: char| c.is_ascii_digit()))?;
             text.clone_into(&mut self.time_cells[*column]);
         }
+        // A copy, so that a row that is not regular leaves no trace.
         let mut times = *self.times;
         let stamp = times.stamp(self.layout, self.time_cells).ok()?;
         let time = RowTime::new(line, stamp, stamp.usual_span(self.layout))?;
+
         let is_still_dormant = |column: &usize| {
             row.text(*column)
                 .is_some_and(|text| text.is_empty() || !is_number(text))
         };
+        // Half an hour and an hour are steps too, so the general code must see whether a run of them follows.
         let may_change_step = self.layout.infers_steps && matches!(time.epoch.abs_diff(self.epoch), 2 | 4);
         let is_regular = time.epoch > self.epoch
             && !may_change_step
             && self.idle.iter().all(|column| is_gap(row, *column))
             && self.layout.dormant.iter().all(is_still_dormant)
-            && self.numbers(row, numbers)
-            && self.confirms_layout((line, stamp), row, numbers);
+            && self.parse_numbers(row, numbers)
+            && self.confirms_layout(line, stamp, row, numbers);
         if !is_regular {
             return None;
         }
+
         // A later row may leave out the date.
         self.fill.complete(self.time_cells);
         *self.times = times;
@@ -113,7 +117,7 @@ impl Parser<'_> {
     }
 
     /// Checks the row whose numbers are the last of `numbers`, and adds it to the tallies if it passes.
-    fn confirms_layout(&mut self, (line, stamp): (u64, Stamp), row: RawRow<'_>, numbers: &[Simple]) -> bool {
+    fn confirms_layout(&mut self, line: u64, stamp: Stamp, row: RawRow<'_>, numbers: &[Simple]) -> bool {
         let layout = self.layout;
         let places = &self.places;
         let numbers = &numbers[numbers.len() - self.columns.len()..];
@@ -124,13 +128,14 @@ impl Parser<'_> {
         let holds = self.checked.iter().all(|column| row.cell(*column).is_ascii())
             && layout.checks.in_row.iter().all(|check| check.holds(number));
         if holds {
-            tally(&mut self.tallies, layout, (line, stamp, layout.step), number);
+            tally(&mut self.tallies, layout, line, stamp, layout.step, number);
         }
         holds
     }
 
+    /// Appends a number for each lane; `false` if a cell is neither a simple number nor a gap.
     #[inline(never)]
-    fn numbers(&self, row: RawRow<'_>, numbers: &mut Vec<Simple>) -> bool {
+    fn parse_numbers(&self, row: RawRow<'_>, numbers: &mut Vec<Simple>) -> bool {
         let start = numbers.len();
         numbers.resize(start + self.columns.len(), Simple::None);
         for (column, number) in self.columns.iter().zip(&mut numbers[start..]) {

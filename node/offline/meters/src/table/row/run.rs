@@ -26,14 +26,14 @@ use crate::table::lookahead::Lookahead;
 use crate::table::register::lane::{Block, Lane};
 
 /// Cells in a block that make a second thread worthwhile.
-const THREAD_CELLS: usize = if cfg!(test) { 97 } else { 10_000 };
+const MIN_THREAD_CELLS: usize = if cfg!(test) { 97 } else { 10_000 };
 /// Columns that stage 2 copies and clears together, row by row. Going down a column of a block that the other core has just used
 /// would wait for one cache miss after another.
-const TILE: usize = if cfg!(test) { 3 } else { 32 };
+const TILE_COLUMNS: usize = if cfg!(test) { 3 } else { 32 };
 /// Blocks that are parsed ahead of the one that goes to the sink.
-const AHEAD: usize = 2;
+const BLOCKS_AHEAD: usize = 2;
 /// Rows after which a run is tried again at the latest.
-const LONGEST_PAUSE: u32 = 32;
+const MAX_PAUSE_ROWS: u32 = 32;
 
 static HAS_SECOND_CORE: LazyLock<bool> =
     LazyLock::new(|| cfg!(test) || thread::available_parallelism().is_ok_and(|cores| cores.get() > 1));
@@ -45,7 +45,8 @@ pub(super) struct Runs {
     block: Block,
     /// Consecutive attempts that took no row. After each, one more row passes before the next, so that irregular tables lose little.
     failures: u32,
-    pause: u32,
+    /// Rows that are left to the general code before the next attempt.
+    pause_rows: u32,
 }
 
 impl Runs {
@@ -61,13 +62,17 @@ impl Runs {
             && layout.peak.is_none()
             && layout.descriptors.is_empty()
             && layout.series.iter().all(is_plain);
-        let time_columns: Vec<usize> = has_runs.then(|| layout.when.columns().into_iter().collect())?;
+        if !has_runs {
+            return None;
+        }
+
+        let time_columns: Vec<usize> = layout.when.columns().into_iter().collect();
         Some(Self {
             time_cells: vec![String::new(); time_columns.last()? + 1],
             time_columns,
             block: Block::default(),
             failures: 0,
-            pause: 0,
+            pause_rows: 0,
         })
     }
 
@@ -76,14 +81,16 @@ impl Runs {
         &mut self,
         rows: &mut Lookahead<'_>,
         layout: &Layout,
-        (fill, times): (&mut Fill, &mut Times),
+        fill: &mut Fill,
+        times: &mut Times,
         places: &mut Places,
         booking: &mut Booking<'_, '_>,
     ) {
-        if self.pause > 0 {
-            self.pause -= 1;
+        if self.pause_rows > 0 {
+            self.pause_rows -= 1;
             return;
         }
+
         let mut parser = Parser {
             layout,
             fill,
@@ -101,6 +108,7 @@ impl Runs {
             epoch: i32::MIN,
             line: places.last_kind().map_or(0, |kind| kind.last_line),
         };
+
         let mut has_rows = false;
         if let Some(mut lanes) = Lanes::new(&mut parser, places, booking) {
             parser.prepare_checks();
@@ -111,16 +119,17 @@ impl Runs {
                 lanes.book(&mut self.block, is_full, next, booking);
             }
         }
+
         if let Some(kind) = places.last_kind() {
             kind.last_line = parser.line;
             kind.tallies = parser.tallies;
         }
-        self.pause = if has_rows { 0 } else { self.failures };
-        self.failures = if has_rows {
-            0
+        if has_rows {
+            self.failures = 0;
         } else {
-            LONGEST_PAUSE.min(self.failures + 1)
-        };
+            self.pause_rows = self.failures;
+            self.failures = MAX_PAUSE_ROWS.min(self.failures + 1);
+        }
     }
 }
 
@@ -133,20 +142,22 @@ struct Lanes<'a> {
 impl<'a> Lanes<'a> {
     /// Finds the registers that can take regular rows, and tells the parser their columns. `None` if no run can start.
     fn new(parser: &mut Parser<'_>, places: &'a mut Places, booking: &Booking<'_, '_>) -> Option<Self> {
-        let row_unit = places.last_kind()?.unit().ok()??;
+        let kind = places.last_kind()?;
+        if kind.is_taken() != Ok(true) {
+            return None;
+        }
+        let row_unit = kind.unit();
+
         let mut lanes = Vec::new();
         let mut all_series = Vec::new();
         for (series, register) in parser.layout.series.iter().zip(places.energy_registers()) {
             let open = || {
                 let unit = row_unit.or(series.unit)?;
                 let lane = Lane::new(register?, unit, parser.layout)?;
-                Some((
-                    booking.direct_series(lane.source(), lane.epoch.into())?,
-                    lane,
-                    unit,
-                ))
+                let target = booking.direct_series(lane.source(), lane.epoch.into())?;
+                Some((lane, unit, target))
             };
-            let Some((number, lane, unit)) = open() else {
+            let Some((lane, unit, target)) = open() else {
                 parser.idle.push(series.column);
                 continue;
             };
@@ -157,8 +168,9 @@ impl<'a> Lanes<'a> {
                 unit,
             });
             lanes.push(lane);
-            all_series.push(number);
+            all_series.push(target);
         }
+
         // The parser measures the next row's distance from the latest epoch.
         if lanes
             .iter()
@@ -166,6 +178,7 @@ impl<'a> Lanes<'a> {
         {
             return None;
         }
+
         // Two columns of one series can conflict.
         let mut distinct = all_series.clone();
         distinct.sort_unstable();
@@ -187,8 +200,9 @@ impl<'a> Lanes<'a> {
         let Self { lanes, series } = self;
         let mut repeats = std::mem::take(booking.into.repeats());
         let mut convert = |block: &mut Block| convert(block, lanes, series, &mut repeats);
-        let is_large = is_full && block.numbers.len() >= THREAD_CELLS && *HAS_SECOND_CORE;
-        if !(is_large && on_two_threads(block, &mut next, &mut convert, series, booking.into)) {
+        let is_large = is_full && block.numbers.len() >= MIN_THREAD_CELLS && *HAS_SECOND_CORE;
+        let is_booked = is_large && on_two_threads(block, &mut next, &mut convert, series, booking.into);
+        if !is_booked {
             loop {
                 convert(block);
                 booking.into.append(series, &block.booked);
@@ -198,6 +212,7 @@ impl<'a> Lanes<'a> {
                 is_full = next(block);
             }
         }
+
         *booking.into.repeats() = repeats;
         for lane in lanes {
             booking.mark_appended(lane.source(), &lane.booked);
@@ -205,11 +220,11 @@ impl<'a> Lanes<'a> {
     }
 }
 
-/// Stage 2.
+/// Stage 2: gives each lane its column of the block, and remembers the resulting amounts.
 fn convert(block: &mut Block, lanes: &mut [Lane<'_>], series: &[usize], repeats: &mut Repeats) {
     block.booked.resize(series.len(), block.times.len());
     let mut tile = Vec::new();
-    for (first, lanes) in (0..).step_by(TILE).zip(lanes.chunks_mut(TILE)) {
+    for (first, lanes) in (0..).step_by(TILE_COLUMNS).zip(lanes.chunks_mut(TILE_COLUMNS)) {
         let columns = first..first + lanes.len();
         tile.clear();
         for row in block.numbers.chunks(series.len()) {
@@ -246,22 +261,22 @@ fn on_two_threads(
         if thread::Builder::new().spawn_scoped(scope, work).is_err() {
             return false;
         }
+
         _ = to_worker.send(std::mem::take(first));
-        let mut spare: Vec<Block> = (0..AHEAD).map(|_| Block::default()).collect();
+        let mut spare: Vec<Block> = (0..BLOCKS_AHEAD).map(|_| Block::default()).collect();
         let mut is_full = true;
         while is_full {
-            let reuse = || {
-                converted
-                    .recv()
-                    .ok()
-                    .inspect(|block| into.append(series, &block.booked))
-            };
-            let Some(mut block) = spare.pop().or_else(reuse) else {
-                break;
+            let mut block = if let Some(block) = spare.pop() {
+                block
+            } else {
+                let Ok(block) = converted.recv() else { break };
+                into.append(series, &block.booked);
+                block
             };
             is_full = next(&mut block);
             _ = to_worker.send(block);
         }
+
         drop(to_worker);
         for block in converted {
             into.append(series, &block.booked);

@@ -6,25 +6,40 @@ use super::cell;
 use crate::base::number::is_present;
 use crate::base::timestamp::{IntervalLabel, Moment, ParsedTime, at};
 use crate::layout::{Layout, SHORTEST_DAY, TimeCell, TimeColumns, number_of_hour};
-use crate::table::stamp::Stamp;
+use crate::table::stamp::{Stamp, first_instant};
+use crate::table::time_span::{DAY, Day, HOUR};
 
 /// What is remembered from row to row.
 #[derive(Clone, Copy)]
 pub(super) struct Times {
-    /// The last row's day, and its hour's number.
-    hour: Option<(Date, i64)>,
-    /// The day of a profile without dates, and its last time.
-    day: Option<(Date, i64)>,
+    /// The last row of a table that numbers its intervals.
+    last_numbered: Option<Numbered>,
+    /// The last row of a profile without dates.
+    profile: Option<ProfileTime>,
     /// The date of the last row, if that was in the last hour of its day.
     evening: Option<Date>,
+}
+
+/// A date, and the number of an interval in it.
+#[derive(Clone, Copy)]
+struct Numbered {
+    date: Date,
+    number: i64,
+}
+
+#[derive(Clone, Copy)]
+struct ProfileTime {
+    date: Date,
+    /// Since midnight; negative before the first row.
+    seconds: i64,
 }
 
 impl Times {
     pub(super) fn new(layout: &Layout) -> Self {
         Self {
-            hour: None,
+            last_numbered: None,
             evening: None,
-            day: layout.first_day.map(|day| (day, -1)),
+            profile: layout.first_day.map(|date| ProfileTime { date, seconds: -1 }),
         }
     }
 
@@ -38,7 +53,7 @@ impl Times {
                 let moment = self.moment(layout, at, cells)?;
                 Stamp::One(self.end_of_day(moment), IntervalLabel::End)
             }
-            TimeColumns::One(at, names) => Stamp::One(self.moment(layout, at, cells)?, names),
+            TimeColumns::One(at, label) => Stamp::One(self.moment(layout, at, cells)?, label),
             TimeColumns::Hour { date, hour, names } => {
                 self.hour(layout, cell(cells, date), cell(cells, hour), names)?
             }
@@ -76,14 +91,14 @@ impl Times {
 
     /// In a profile of times alone, a new day begins when they start again.
     fn of_profile(&mut self, time: ParsedTime) -> Option<Moment> {
-        let (date, last) = self.day?;
+        let last = self.profile?;
         let seconds = time.seconds?;
-        let date = if seconds < last {
-            date.tomorrow().ok()?
+        let date = if seconds < last.seconds {
+            last.date.tomorrow().ok()?
         } else {
-            date
+            last.date
         };
-        self.day = Some((date, seconds));
+        self.profile = Some(ProfileTime { date, seconds });
         ParsedTime {
             date: Some(date),
             ..time
@@ -95,13 +110,13 @@ impl Times {
     fn period(
         &mut self,
         layout: &Layout,
-        (day, midnight): (Date, i64),
+        Day { date, midnight }: Day,
         text: &str,
-        names: IntervalLabel,
+        label: IntervalLabel,
     ) -> Result<Stamp, String> {
-        let end = at(day, 86_400).and_then(|end| layout.clock.seconds(end, false));
+        let end = at(date, DAY).and_then(|end| first_instant(&layout.clock, end));
         let count = end.map_or(0, |end| (end - midnight) / layout.step);
-        let first = i64::from(names == IntervalLabel::End);
+        let first = i64::from(label == IntervalLabel::End);
         let last = first + count - 1;
         let number = text
             .trim()
@@ -109,13 +124,18 @@ impl Times {
             .ok()
             .filter(|number| (first..=last).contains(number));
         let number = number
-            .ok_or_else(|| format!("{text:?} is not among the intervals of {day}, {first} to {last}"))?;
-        if let Some((before, 23..=25)) = self.hour.replace((day, number))
-            && before < day
+            .ok_or_else(|| format!("{text:?} is not among the intervals of {date}, {first} to {last}"))?;
+
+        // A day that ends after 23 to 25 intervals has hours, which would be booked with this table's shorter
+        // step.
+        if let Some(before) = self.last_numbered.replace(Numbered { date, number })
+            && (23..=25).contains(&before.number)
+            && before.date < date
             && number == first
         {
             return Err(format!(
-                "{before} seems to have hours, unlike other days: split the file where that changes"
+                "{} seems to have hours, unlike other days: split the file where that changes",
+                before.date
             ));
         }
         Ok(Stamp::From(midnight + (number - first) * layout.step))
@@ -127,25 +147,34 @@ impl Times {
         layout: &Layout,
         date: &str,
         hour: &str,
-        names: IntervalLabel,
+        label: IntervalLabel,
     ) -> Result<Stamp, String> {
-        let (day, midnight) = midnight(layout, date)?;
-        if layout.step < 3_600 {
-            return self.period(layout, (day, midnight), hour, names);
+        let day = day(layout, date)?;
+        if layout.step < HOUR {
+            return self.period(layout, day, hour, label);
         }
+
         let number = number_of_hour(hour).filter(|number| (0..=25).contains(number));
         let number = number.ok_or_else(|| format!("{hour:?} is not an hour of a day"))?;
-        if names == IntervalLabel::Start {
-            let local = at(day, number * 3_600).filter(|_| number < 24);
+        if label == IntervalLabel::Start {
+            let local = if number < 24 {
+                at(day.date, number * HOUR)
+            } else {
+                None
+            };
             let local = local.ok_or_else(|| format!("{hour:?} is not an hour from 0 to 23"))?;
             return Ok(Stamp::One(Moment::Local(local), IntervalLabel::Start));
         }
-        let number = match self.hour {
-            Some((last, before)) if number == 0 && last == day => before + 1,
+
+        let number = match self.last_numbered {
+            Some(before) if number == 0 && before.date == day.date => before.number + 1,
             _ => number,
         };
-        self.hour = Some((day, number));
-        Ok(Stamp::From(midnight + (number - 1) * 3_600))
+        self.last_numbered = Some(Numbered {
+            date: day.date,
+            number,
+        });
+        Ok(Stamp::From(day.midnight + (number - 1) * HOUR))
     }
 }
 
@@ -155,7 +184,7 @@ pub(super) fn late_interval_end(layout: &Layout, cells: &[String]) -> Option<i64
         return None;
     };
     // Hours from 0 to 23 are times on the clock.
-    if names == IntervalLabel::Start && layout.step >= 3_600 {
+    if names == IntervalLabel::Start && layout.step >= HOUR {
         return None;
     }
 
@@ -170,15 +199,11 @@ pub(super) fn late_interval_end(layout: &Layout, cells: &[String]) -> Option<i64
     (elapsed > SHORTEST_DAY && has_value()).then_some(elapsed)
 }
 
-/// A day, and Unix seconds of its beginning.
-pub(super) fn midnight(layout: &Layout, date: &str) -> Result<(Date, i64), String> {
-    let day = ParsedTime::parse(date, layout.order).and_then(|written| written.date);
-    let day = day.ok_or_else(|| format!("{date:?} is not a valid date"))?;
-    let start = layout
-        .clock
-        .seconds(day.to_datetime(jiff::civil::Time::midnight()), false);
-    Ok((
-        day,
-        start.ok_or_else(|| format!("{date:?} has no midnight in this time zone"))?,
-    ))
+/// Parses the date in a cell, and finds when that day begins.
+pub(super) fn day(layout: &Layout, text: &str) -> Result<Day, String> {
+    let date = ParsedTime::parse(text, layout.order).and_then(|written| written.date);
+    let date = date.ok_or_else(|| format!("{text:?} is not a valid date"))?;
+    let midnight = first_instant(&layout.clock, date.to_datetime(jiff::civil::Time::midnight()))
+        .ok_or_else(|| format!("{text:?} has no midnight in this time zone"))?;
+    Ok(Day { date, midnight })
 }
