@@ -14,9 +14,10 @@ use crate::output::report::Report;
 
 /// The times of day take at most this many columns before the first date: a start and an end.
 const MAX_TIME_COLUMNS: usize = 2;
-/// Bounds on a heading with a date, which spare other cells the search for one.
+/// A cell with more bytes or fewer digits is not searched for a date.
 const MAX_HEADING_BYTES: usize = 80;
 const MIN_DATE_DIGITS: usize = 4;
+/// The most words that a date may take, with its time of day.
 const MAX_DATE_WORDS: usize = 4;
 
 /// The heading of a column of one day: `2026-06-15` and `PV (kWh)` of `PV 2026-06-15 (kWh)`.

@@ -17,8 +17,8 @@ use crate::table::time_span::{DAY, TimeSpan};
 /// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before a seam.
 const MIN_PART_READINGS: usize = 2_048;
 
-/// If a table's step has fewer seconds, it may be that of a logger that reads several meters in turn: only
-/// the time from one meter to the next.
+/// A table's step of fewer seconds may be only the time from one meter to the next, if a logger reads several
+/// in turn.
 const MIN_COUNTER_STEP: i64 = 60;
 
 /// Consecutive rows in the table's order of time.

@@ -86,7 +86,6 @@ impl<'a> Lane<'a> {
         grid: &mut Grid,
         column: usize,
     ) {
-        // The loop works on local copies of the state, which are written back at the end.
         let register = &mut *self.register;
         let settings = register.settings;
         let mut trend = register.trend;

@@ -96,7 +96,7 @@ pub(crate) struct Register {
     pub(crate) daily: Daily,
 }
 
-/// Rows that are missing between values of at most this many seconds can leave a quarter-hour incomplete.
+/// Where values last at most this many seconds, a missing row can leave a quarter-hour incomplete.
 const MAX_SHORT_STEP: i64 = 600;
 
 const NO_SUCH_TIME: &str = "this local time does not exist in the time zone";

@@ -189,7 +189,7 @@ impl Register {
             TimeSpan::new(last.end, span.start)
         };
         let is_jitter = gap.seconds() * 2 <= span.seconds();
-        // The summary shows those as gaps anyway.
+        // The summary shows missing quarter-hours anyway.
         let is_whole_quarter_hours = gap.start % EPOCH_SECONDS == 0 && gap.end % EPOCH_SECONDS == 0;
         if is_jitter || is_whole_quarter_hours {
             return;

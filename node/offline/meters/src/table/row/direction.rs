@@ -44,8 +44,9 @@ pub(super) struct Direction {
 /// All that may tell a register's direction.
 pub(super) struct Clues<'a> {
     pub(super) series: &'a Series,
-    /// The direction of its type of row, and whether a layout states that.
+    /// The direction of its type of row.
     pub(super) row_flow: Option<Flow>,
+    /// Whether a layout states that.
     pub(super) is_row_flow_stated: bool,
     /// Its register, or else its heading.
     pub(super) name: &'a str,

@@ -180,7 +180,7 @@ impl RowReader {
         report.skip(Reason::Guessed, format!("line {line}"), "no time");
     }
 
-    /// Reports a bad row at the last valid time, which tells whether a series needs it at all.
+    /// Reports a bad row at the last valid time, so that a series can skip it if that is outside its period.
     fn report_problem(&self, problem: Problem, report: &mut Report) {
         let span = self
             .cells

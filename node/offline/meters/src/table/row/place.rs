@@ -165,13 +165,6 @@ impl Kind {
     }
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct PlaceKey {
-    /// Its number in the [`Booking`].
-    source: usize,
-    series: usize,
-}
-
 /// The registers of a table.
 pub(super) struct Places {
     /// The table's number in the file.
@@ -190,8 +183,8 @@ pub(super) struct Places {
     last: usize,
     pub(super) kinds: Vec<Kind>,
     places: Vec<Place>,
-    /// Rows that differ only in what the label leaves out share a place.
-    shared: BTreeMap<PlaceKey, usize>,
+    /// The places by source and series. Rows that differ only in what the label leaves out share one.
+    shared: BTreeMap<(usize, usize), usize>,
     /// The number of values since the counters last booked.
     values: usize,
 }
@@ -293,7 +286,7 @@ impl Places {
     ) -> usize {
         let place = self.open(&self.kinds[kind], &out.layout.series[series], unit, heading, out);
         let source = place.register.settings.source;
-        let index = *self.shared.entry(PlaceKey { source, series }).or_insert_with(|| {
+        let index = *self.shared.entry((source, series)).or_insert_with(|| {
             self.places.push(place);
             self.places.len() - 1
         });
