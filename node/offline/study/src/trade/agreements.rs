@@ -1,10 +1,10 @@
 //! The stage of bilateral agreements: deliveries by the ledger's allocation, and contracts for difference.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use allocation::{Contract, Direction, Flow, Network, ROOT, Rules, Terms};
 
-use super::quarter::{Quarter, up_to};
+use super::quarter::{Quarter, prorate};
 use super::totals::Totals;
 use crate::CommunityError;
 use crate::input::community::terms::Ppa;
@@ -17,6 +17,7 @@ use crate::input::tariff::cost;
 /// What limits an agreement in each quarter-hour. Deliveries and the batteries' plans both follow it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Limit {
+    /// In watt-hours.
     at_most: i64,
     /// In millionths of the seller's production.
     share: Option<i64>,
@@ -33,7 +34,7 @@ impl Limit {
     /// Returns the limit in watt-hours. The seller's `production` is looked up only for a share.
     pub(super) fn energy(self, production: impl FnOnce() -> i64) -> i64 {
         match self.share {
-            Some(share) => up_to(production(), share, WHOLE).min(self.at_most),
+            Some(share) => prorate(production(), share, WHOLE).min(self.at_most),
             None => self.at_most,
         }
     }
@@ -57,16 +58,16 @@ impl Deal {
 
     /// Returns the most watt-hours that the agreement covers in a quarter-hour.
     fn cap(&self, quarter: &Quarter) -> i64 {
-        if !(self.terms.period.contains(quarter.date)
+        let is_in_force = self.terms.period.contains(quarter.date)
             && quarter.is_member(self.seller)
-            && quarter.is_member(self.buyer))
-        {
+            && quarter.is_member(self.buyer);
+        if !is_in_force {
             return 0;
         }
         self.limit.energy(|| quarter.members[self.seller].made)
     }
 
-    /// Books the payment for `energy`, which the buyer may count as contracted production.
+    /// Books and returns the payment for `energy`, which the buyer may count as contracted production.
     fn pay(&self, energy: i64, price: i64, totals: &mut Totals) -> i64 {
         let value = cost(energy, price);
         totals.outcome.agreements[self.number].value += value;
@@ -82,10 +83,13 @@ impl Deal {
         quarter.members[self.seller].sold += energy;
         quarter.members[self.buyer].bought += energy;
         totals.outcome.agreements[self.number].energy += energy;
+
         let value = self.pay(energy, self.price(quarter), totals);
         if self.terms.vat {
             totals.add_vat(self.buyer, value, quarter);
         }
+
+        // The agreement's own grid fee replaces the tariff's, which `supplier::settle` charges on the rest.
         if let Some(fee) = self.terms.grid_community {
             quarter.members[self.buyer].fee_paid += energy;
             totals.charge(self.buyer, cost(energy, quarter.gross(self.buyer).of(fee.0)));
@@ -103,11 +107,12 @@ pub(super) struct Agreements {
     /// Only rules 3 keep priorities across sellers.
     rules: Rules,
     values: allocation::Values,
-    /// The indexes of the members that are in the network.
+    /// The indexes of the members that are in the network, sorted. The assets are the consumption of each,
+    /// followed by the feed-in of each.
     parties: Vec<usize>,
     /// The network's contracts.
     physical: Vec<Deal>,
-    /// Contracts for difference, each with its index.
+    /// Contracts for difference, each with the series of market prices that is its `index`.
     financial: Vec<(Deal, Series)>,
 }
 
@@ -121,6 +126,7 @@ impl Agreements {
         if community.ppa.is_empty() {
             return Ok(None);
         }
+
         let index = |name: &str| community.member_index(name).expect("checked");
         let mut physical = Vec::new();
         let mut deliveries = Vec::new();
@@ -144,34 +150,14 @@ impl Agreements {
             });
             physical.push(deal);
         }
-        let mut numbers: BTreeMap<usize, u32> = physical
-            .iter()
-            .flat_map(|deal| [(deal.seller, 0), (deal.buyer, 0)])
-            .collect();
-        for (next, number) in (0..).zip(numbers.values_mut()) {
-            *number = next;
-        }
-        let count = u32::try_from(numbers.len()).expect("fewer than 2^32 members");
+
+        let parties = BTreeSet::from_iter(physical.iter().flat_map(|deal| [deal.seller, deal.buyer]));
+        let parties = Vec::from_iter(parties);
         let ranks = community.merit_order();
         let is_ranked = ranks.iter().any(|rank| *rank > 1);
-        let contracts = physical.iter().zip(deliveries).zip(ages.iter().zip(ranks)).map(
-            |((deal, delivery), (age, rank))| Contract {
-                owner: count + numbers[&deal.seller],
-                partner: numbers[&deal.buyer],
-                direction: Direction::To,
-                delivery,
-                priority: (rank as u64).cast_signed(),
-                age: *age,
-                load_min: 0,
-                price: community.ppa[deal.number].price.0,
-            },
-        );
-        let terms = Terms {
-            upstream_from: vec![ROOT; 2 * numbers.len()],
-            upstream_to: vec![ROOT; 2 * numbers.len()],
-            contracts: contracts.collect(),
-        };
-        let flows = vec![Flow::default(); 2 * numbers.len()];
+        let terms = network_terms(&parties, &physical, &deliveries, ages, &ranks);
+
+        let flows = vec![Flow::default(); 2 * parties.len()];
         Ok(Some(Self {
             network: Network::new(&terms).map_err(|error| CommunityError::new(error.to_string()))?,
             rules: if is_ranked { Rules::Three } else { Rules::Two },
@@ -181,7 +167,7 @@ impl Agreements {
                 used: flows,
                 caps: vec![0; physical.len()],
             },
-            parties: numbers.into_keys().collect(),
+            parties,
             physical,
             financial,
         }))
@@ -202,14 +188,50 @@ impl Agreements {
         for (cap, deal) in self.values.caps.iter_mut().zip(&self.physical) {
             *cap = deal.cap(quarter);
         }
+
         let delivered = allocation::allocate_under(self.rules, &self.network, &self.values)
             .expect("the columns have the network's length");
         for (deal, delivered) in self.physical.iter().zip(delivered) {
             deal.deliver(delivered.energy, quarter, totals);
         }
+
+        // These deliver nothing, and pay on the seller's production (docs/reference/community-file.md,
+        // "Contracts for difference").
         for (deal, index) in &self.financial {
             let energy = deal.cap(quarter).min(quarter.members[deal.seller].made);
             deal.pay(energy, deal.price(quarter) - index.at(quarter.epoch), totals);
         }
+    }
+}
+
+/// Returns the network of the sorted `parties`. The other lists have an entry for each of the `deals`.
+fn network_terms(
+    parties: &[usize],
+    deals: &[Deal],
+    deliveries: &[allocation::Delivery],
+    ages: &[u64],
+    ranks: &[usize],
+) -> Terms {
+    let count = u32::try_from(parties.len()).expect("fewer than 2^32 members");
+    let consumption_asset = |member: usize| parties.partition_point(|party| *party < member) as u32;
+
+    let mut contracts = Vec::new();
+    for ((deal, &delivery), (&age, &rank)) in deals.iter().zip(deliveries).zip(ages.iter().zip(ranks)) {
+        contracts.push(Contract {
+            owner: count + consumption_asset(deal.seller),
+            partner: consumption_asset(deal.buyer),
+            direction: Direction::To,
+            delivery,
+            priority: (rank as u64).cast_signed(),
+            age,
+            load_min: 0,
+            price: deal.terms.price.0,
+        });
+    }
+
+    Terms {
+        upstream_from: vec![ROOT; 2 * parties.len()],
+        upstream_to: vec![ROOT; 2 * parties.len()],
+        contracts,
     }
 }

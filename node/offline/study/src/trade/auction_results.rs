@@ -14,7 +14,9 @@ pub(crate) struct AuctionResults {
     volumes: Vec<i64>,
     /// By quarter-hour, in the currency per kWh.
     prices: Vec<Option<f64>>,
+    /// What buyers paid less what sellers received, in millionths of the currency.
     surplus: i64,
+    /// Whether a table of trades took the place of the auction.
     is_table: bool,
     /// Watt-hours of deviations that were settled with the supplier, in both directions.
     pub(super) imbalance: i64,
@@ -31,6 +33,7 @@ impl AuctionResults {
         self.surplus += clearing.surplus;
     }
 
+    /// Records a table's quarter-hour: `volume` in watt-hours, and `paid` in millionths of the currency.
     pub(super) fn record_trades(&mut self, volume: i64, paid: i64) {
         self.is_table = true;
         self.volumes.push(volume);
@@ -38,12 +41,12 @@ impl AuctionResults {
             .push((volume > 0).then(|| paid as f64 / volume as f64 / 1e3));
     }
 
-    /// Returns the volume and the price of the latest auction.
-    pub(super) fn last(&self) -> (i64, Option<f64>) {
-        (
-            self.volumes.last().copied().unwrap_or(0),
-            self.prices.last().copied().flatten(),
-        )
+    pub(super) fn last_volume(&self) -> i64 {
+        self.volumes.last().copied().unwrap_or(0)
+    }
+
+    pub(super) fn last_price(&self) -> Option<f64> {
+        self.prices.last().copied().flatten()
     }
 
     /// Adds a later period.
@@ -57,26 +60,30 @@ impl AuctionResults {
         self.mechanism_inputs += later.mechanism_inputs;
     }
 
+    /// Adds the columns of docs/reference/study-results.md, "Markets".
     pub(crate) fn report(self, details: &mut Details) {
         if self.volumes.is_empty() {
             return;
         }
+
         details.mechanism_inputs = self.mechanism_inputs.0;
         details.unbacked = self.first_unbacked.map(|first| (self.imbalance, first));
-        let (volume, price) = if self.is_table {
+
+        let (volume_column, price_column) = if self.is_table {
             ("trades_wh", "trades_price")
         } else {
             ("auction_wh", "auction_price")
         };
         details.variant.extend([
-            (volume, Column::Whole(vec![self.volumes.iter().sum()])),
+            (volume_column, Column::Whole(vec![self.volumes.iter().sum()])),
             ("imbalance_wh", Column::Whole(vec![self.imbalance])),
             ("market_surplus", Column::money([self.surplus])),
         ]);
         details.quarters.extend([
-            (volume, Column::Whole(self.volumes)),
-            (price, Column::Real(self.prices)),
+            (volume_column, Column::Whole(self.volumes)),
+            (price_column, Column::Real(self.prices)),
         ]);
+
         if self.surplus != 0 {
             let note = "pay-as-bid: the market keeps the difference between bids and offers (`market_surplus`); it is no part of the \
                         members' savings";

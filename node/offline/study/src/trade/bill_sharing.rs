@@ -5,7 +5,7 @@
 
 use allocation::apportion;
 
-use super::quarter::Position;
+use super::quarter::{GridExchange, Position};
 use crate::input::community::{Model, SharingKey, SharingPrice};
 use crate::input::price_rule::PriceRule;
 use crate::input::tariff::{Prices, cost};
@@ -32,10 +32,14 @@ impl PooledBills {
     /// `None` if the community has another price.
     pub(super) fn of(community: &Model) -> Option<Self> {
         let sharing = community.sharing.as_ref()?;
+        if sharing.price != SharingPrice::Rule(PriceRule::BillSharingPeriod) {
+            return None;
+        }
+
         let takes_part =
             |name: &String| sharing.key == SharingKey::Dynamic || sharing.shares.contains_key(name);
         let members = community.member.iter();
-        (sharing.price == SharingPrice::Rule(PriceRule::BillSharingPeriod)).then(|| Self {
+        Some(Self {
             selling: vec![Side::default(); members.len()],
             buying: members
                 .map(|member| takes_part(&member.name).then(Side::default))
@@ -46,7 +50,7 @@ impl PooledBills {
     /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled, nor is what a member withholds
     /// from sharing.
     pub(super) fn record(&mut self, index: usize, member: &Position, prices: &Prices) {
-        let (from_grid, to_grid) = member.grid();
+        let GridExchange { from_grid, to_grid } = member.grid();
         if let Some(side) = &mut self.buying[index] {
             let energy = from_grid.min(member.pool_need() - member.shared);
             side.add(energy + member.shared, cost(energy, prices.energy));
@@ -66,11 +70,8 @@ impl PooledBills {
     /// Moves money between members so that all have paid, and earned, the same for a kWh.
     pub(super) fn settle(&self, accounts: &mut [Account]) {
         let buying: Vec<Side> = self.buying.iter().map(|side| side.unwrap_or_default()).collect();
-        for ((account, owed), due) in accounts
-            .iter_mut()
-            .zip(transfers(&buying))
-            .zip(transfers(&self.selling))
-        {
+        let balances = transfers(&buying).into_iter().zip(transfers(&self.selling));
+        for (account, (owed, due)) in accounts.iter_mut().zip(balances) {
             account.pay(owed);
             account.receive(due);
         }
@@ -88,10 +89,10 @@ impl Side {
 fn transfers(sides: &[Side]) -> Vec<i64> {
     let total: i64 = sides.iter().map(|side| side.money).sum();
     let weights: Vec<i64> = sides.iter().map(|side| side.energy).collect();
+
+    // Negative prices can make the total negative, so its size is apportioned and its sign restored.
     let mut parts = Vec::new();
     apportion(total.abs(), &weights, 0, &mut parts);
-    let parts = parts.iter().zip(sides);
-    parts
-        .map(|(part, side)| part * total.signum() - side.money)
-        .collect()
+    let transfer = |(part, side): (&i64, &Side)| part * total.signum() - side.money;
+    parts.iter().zip(sides).map(transfer).collect()
 }

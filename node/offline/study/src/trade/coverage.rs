@@ -1,7 +1,7 @@
 //! Computes how much of the energy traded was really produced by one member and used by another.
 //!
 //! A firm agreement delivers energy that nobody produced, and an as-available one delivers energy that nobody needs. Neither counts
-//! towards self-sufficiency, self-consumption or CO2.
+//! towards self-sufficiency, self-consumption or CO2 (docs/reference/study-results.md, "Results").
 
 use allocation::apportion;
 
@@ -27,6 +27,8 @@ impl CoverageBuffers {
             useful += member.covered;
             backed += member.supplied;
         }
+
+        // Only the smaller sum was both produced and used, so the larger side is scaled down to it.
         if useful > backed {
             self.weights.clear();
             self.weights.extend(members.iter().map(|member| member.covered));
@@ -57,23 +59,26 @@ impl Coverage {
 
     /// Adds a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position]) {
-        let mut sum = 0;
-        let mut all = [0; 2];
-        let own = self
+        let mut all_covered = 0;
+        let mut all_remainders = [0; 2];
+        let totals = self
             .covered
             .iter_mut()
             .zip(&mut self.supplied)
             .zip(&mut self.remainders);
-        for (member, ((covered, supplied), remainders)) in members.iter().zip(own) {
+        for (member, ((covered, supplied), remainders)) in members.iter().zip(totals) {
             *covered += member.covered;
             *supplied += member.supplied;
-            sum += member.covered;
-            let remainder = [member.needs - member.covered, member.offers - member.supplied];
-            add_pair(remainders, remainder);
-            add_pair(&mut all, remainder);
+            all_covered += member.covered;
+
+            let uncovered = member.needs - member.covered;
+            let unused = member.offers - member.supplied;
+            add_remainders(remainders, [uncovered, unused]);
+            add_remainders(&mut all_remainders, [uncovered, unused]);
         }
-        self.quarters.push(sum);
-        self.quarter_remainders.push(all);
+
+        self.quarters.push(all_covered);
+        self.quarter_remainders.push(all_remainders);
     }
 
     /// Adds a later period.
@@ -85,12 +90,13 @@ impl Coverage {
         self.quarters.extend(&later.quarters);
         self.own_use.extend(&later.own_use);
         for (own, later) in self.remainders.iter_mut().zip(&later.remainders) {
-            add_pair(own, *later);
+            add_remainders(own, *later);
         }
         self.quarter_remainders.extend(&later.quarter_remainders);
     }
 }
 
-fn add_pair(sums: &mut [i64; 2], more: [i64; 2]) {
-    *sums = [sums[0] + more[0], sums[1] + more[1]];
+fn add_remainders([all_uncovered, all_unused]: &mut [i64; 2], [uncovered, unused]: [i64; 2]) {
+    *all_uncovered += uncovered;
+    *all_unused += unused;
 }

@@ -15,8 +15,8 @@ use crate::input::tariff::cost;
 use crate::table::Column;
 
 /// The most members of a coalition that a note lists.
-const NAMED: usize = 20;
-const ASSUMED: &str = "Fairness: a coalition alone shares all it can by a dynamic key, without agreements or an auction. Its members keep \
+const MAX_NAMED: usize = 20;
+const ASSUMPTIONS: &str = "Fairness: a coalition alone shares all it can by a dynamic key, without agreements or an auction. Its members keep \
                        their tariffs, monthly fees, dates, participation and battery schedules, except under the control `community`";
 /// The limits for planning batteries for each coalition: of members, and of coalitions × quarter-hours × passes over them.
 const MAX_PLANNED_MEMBERS: usize = 12;
@@ -27,7 +27,13 @@ const PASSES_PER_KIND: usize = 35;
 /// Assesses one variant after another. Consecutive variants with the same game share its analysis.
 #[derive(Default)]
 pub(crate) struct Fairness {
-    last: Option<(Game, Method, Analysis)>,
+    last: Option<AnalysedGame>,
+}
+
+struct AnalysedGame {
+    game: Game,
+    method: Method,
+    analysis: Analysis,
 }
 
 impl Fairness {
@@ -39,70 +45,74 @@ impl Fairness {
         outcome: &Outcome,
         details: &mut Details,
     ) -> Result<Option<String>, CommunityError> {
-        let Some(block) = community.fairness.filter(|_| community.has_trades()) else {
+        let Some(block) = community.fairness else {
             return Ok(None);
         };
-        let refused = |error| refusal(error, community);
-        if community
-            .trades
-            .iter()
-            .flat_map(|table| table.rows.iter())
-            .any(|trade| trade.fee.is_some())
-        {
+        if !community.has_trades() {
+            return Ok(None);
+        }
+
+        let mut trades = community.trades.iter().flat_map(|table| table.rows.iter());
+        if trades.any(|trade| trade.fee.is_some()) {
             details.warnings.push(
                 "the fairness figures are left out, because the `fee` of a coalition's trades is unknown"
                     .to_owned(),
             );
             return Ok(None);
         }
+
+        let refused = |error| refusal(error, community);
+        let blocks = community.batteries.iter();
+        let joint_blocks = blocks.filter(|block| block.serves_community()).count();
         let planned;
-        let (analysis, method) = match community
-            .batteries
-            .iter()
-            .filter(|block| block.serves_community())
-            .count()
-        {
-            0 => (
-                self.analyse(game(community, inputs)?, block.shapley)
-                    .map_err(refused)?,
-                block.shapley,
-            ),
-            kinds if can_plan_coalitions(community.member.len(), kinds, outcome.quarters.len()) => {
-                planned = plan_coalitions(community, inputs)?;
-                (&planned, Method::Exact)
-            }
-            _ => {
-                let warning = "the fairness figures are left out, because there are too many coalitions to plan the batteries for each; \
-                               use control = \"own-bill\", fewer members or a shorter period";
-                details.warnings.push(warning.to_owned());
-                return Ok(None);
-            }
+        let (analysis, method) = if joint_blocks == 0 {
+            let analysis = self.analyse(game(community, inputs)?, block.shapley);
+            (analysis.map_err(refused)?, block.shapley)
+        } else if can_plan_coalitions(community.member.len(), joint_blocks, outcome.quarters.len()) {
+            planned = plan_coalitions(community, inputs)?;
+            (&planned, Method::Exact)
+        } else {
+            let warning = "the fairness figures are left out, because there are too many coalitions to plan the batteries for each; \
+                           use control = \"own-bill\", fewer members or a shorter period";
+            details.warnings.push(warning.to_owned());
+            return Ok(None);
         };
+
         let bills: Vec<i64> = outcome.accounts.iter().map(|account| account.bill).collect();
         // Bills are rounded in every quarter-hour, and a coalition's cost only once.
         let tolerance = 2 * (bills.len() + community.ppa.len()) as u64 * outcome.quarters.len() as u64;
         let assessment = analysis.assess(&bills, tolerance).map_err(refused)?;
         add_columns(community, analysis, &assessment, details);
-        details.notes.push(ASSUMED.to_owned());
+        details.notes.push(ASSUMPTIONS.to_owned());
+
         let excess = bills.iter().sum::<i64>() - analysis.total;
         let excess = (excess.unsigned_abs() > tolerance).then_some(excess);
         Ok(Some(note(community, method, &assessment, excess)))
     }
 
     fn analyse(&mut self, game: Game, method: Method) -> Result<&Analysis, Error> {
-        let known = self.last.take().filter(|last| last.0 == game && last.1 == method);
+        let known = self
+            .last
+            .take()
+            .filter(|last| last.game == game && last.method == method);
         let threads = std::thread::available_parallelism().map_or(1, usize::from);
         let analysis = match (known, method) {
-            (Some((.., analysis)), _) => analysis,
+            (Some(known), _) => known.analysis,
             (None, Method::Exact) => game.exact(threads)?,
             (None, Method::Sampled(sampling)) => game.sample(sampling.samples, sampling.seed, threads)?,
         };
-        Ok(&self.last.insert((game, method, analysis)).2)
+        let analysed = AnalysedGame {
+            game,
+            method,
+            analysis,
+        };
+        Ok(&self.last.insert(analysed).analysis)
     }
 }
 
 fn can_plan_coalitions(members: usize, kinds: usize, quarters: usize) -> bool {
     let passes = members + if kinds > 1 { kinds * PASSES_PER_KIND } else { 0 };
+    // There are 2^members coalitions. The first condition also keeps the shift in range.
     members <= MAX_PLANNED_MEMBERS && passes.saturating_mul(quarters) <= MAX_PLANNED_WORK >> members
 }
 
@@ -110,11 +120,15 @@ fn can_plan_coalitions(members: usize, kinds: usize, quarters: usize) -> bool {
 fn plan_coalitions(community: &Model, inputs: &Inputs) -> Result<Analysis, CommunityError> {
     let count = community.member.len();
     let mut alone = community.without_trading();
-    let mut costs = vec![0];
     alone.sharing = Some(SharingModel::default());
+
+    // A coalition is a bit set of members, and the empty one costs nothing.
+    let mut costs = vec![0];
     for coalition in 1..1_usize << count {
         let (members, others): (Vec<usize>, Vec<usize>) =
             (0..count).partition(|member| coalition >> member & 1 == 1);
+
+        // The others take no part in sharing, so the coalition's batteries don't plan for their load.
         alone.member.clone_from(&community.member);
         for other in others {
             alone.member[other].terms.participation = Some(Share(0));
@@ -130,7 +144,9 @@ fn game(community: &Model, inputs: &Inputs) -> Result<Game, CommunityError> {
     let count = community.member.len();
     let mut game = Game::new(count).map_err(refused)?;
     let mut net = vec![0; count];
-    let mut fixed = vec![0; count];
+    let mut fixed_costs = vec![0; count];
+
+    // The observer cannot stop the run, so it keeps the first error for afterwards.
     let mut added = Ok(());
     let add = |quarter: &Quarter| {
         for (index, member) in quarter.members.iter().enumerate() {
@@ -139,9 +155,10 @@ fn game(community: &Model, inputs: &Inputs) -> Result<Game, CommunityError> {
             net[index] = needs - offers;
             // What stays out of sharing costs the same in every coalition.
             let prices = quarter.prices(index);
-            fixed[index] +=
+            fixed_costs[index] +=
                 cost(member.needs - needs, prices.buy) - cost(member.offers - offers, prices.sell);
         }
+
         let prices = |member| {
             let prices = quarter.prices(member);
             Prices {
@@ -152,11 +169,12 @@ fn game(community: &Model, inputs: &Inputs) -> Result<Game, CommunityError> {
         };
         added = added.and_then(|()| game.add_step_pro_rata(&net, prices));
     };
+
     let totals = inputs
         .market(community)?
         .run_with(inputs.values, inputs.values.epochs(), add);
     added.map_err(refused)?;
-    game.add_fixed_costs(&fixed).map_err(refused)?;
+    game.add_fixed_costs(&fixed_costs).map_err(refused)?;
     game.add_fixed_costs(&totals.monthly_fees).map_err(refused)?;
     Ok(game)
 }
@@ -183,6 +201,7 @@ fn add_columns(community: &Model, analysis: &Analysis, assessment: &Assessment, 
     if let Some(errors) = &analysis.standard_errors {
         details.members.push(("shapley_error", money(errors)));
     }
+
     let count = |count: u64| Column::Whole(vec![count.cast_signed()]);
     let worst = assessment.worst.as_ref();
     let members = worst.map(|worst| names(community, &worst.members));
@@ -209,18 +228,20 @@ fn note(community: &Model, method: Method, assessment: &Assessment, excess: Opti
         assessment.better_alone,
         assessment.examined
     )];
+
     if let Some(worst) = &assessment.worst {
         let who = match worst.members.len() {
             count if count == community.member.len() => "all members together".to_owned(),
-            count if count > NAMED => format!(
+            count if count > MAX_NAMED => format!(
                 "{} and {} more",
-                names(community, &worst.members[..NAMED]),
-                count - NAMED
+                names(community, &worst.members[..MAX_NAMED]),
+                count - MAX_NAMED
             ),
             _ => names(community, &worst.members),
         };
         parts.push(format!("{who} would gain most, {}", money(worst.gain)));
     }
+
     if let Some(excess) = excess {
         let more = if excess > 0 { "more" } else { "less" };
         parts.push(format!(

@@ -10,15 +10,19 @@ use crate::input::tariff::PriceTable;
 
 /// A watt-hour is charged at most this many rates: for supply, the grid, an agreement and sharing, each with up to 100 % VAT.
 const RATES_PER_WATT_HOUR: i128 = 12;
+/// An auction multiplies the energy to be billed, since a watt-hour may also be ordered in error and then be
+/// settled as imbalance.
+const AUCTION_ENERGY_FACTOR: i128 = 4;
+const QUARTERS_IN_SHORTEST_MONTH: i128 = 28 * 96;
 
-/// `metered` is the watt-hours that all members used and produced.
+/// `metered_wh` is all that the members and their batteries used and produced.
 pub(super) fn check(
     community: &Model,
     values: &MeterValues,
     prices: &PriceTable,
-    metered: i128,
+    metered_wh: i128,
 ) -> Result<(), CommunityError> {
-    if Bound::of(community, values, prices, metered)?.fits() {
+    if Bound::of(community, values, prices, metered_wh)?.fits() {
         return Ok(());
     }
     Err(CommunityError::new(
@@ -26,11 +30,14 @@ pub(super) fn check(
     ))
 }
 
-/// Upper limits of a variant's watt-hours in all, of any price, and of its fees in all.
+/// Upper limits of what a variant adds up. Money is in millionths of the currency.
 #[derive(Clone, Copy)]
 pub(super) struct Bound {
-    energy: i128,
+    /// Of all energy together.
+    energy_wh: i128,
+    /// Of any price per kWh, without its sign.
     rate: i64,
+    /// Of all monthly fees together.
     fees: i128,
 }
 
@@ -39,14 +46,16 @@ impl Bound {
         community: &Model,
         values: &MeterValues,
         prices: &PriceTable,
-        metered: i128,
+        metered_wh: i128,
     ) -> Result<Self, CommunityError> {
         let quarters = i128::from(values.end.saturating_sub(values.first));
         let scale = community
             .member_terms()
             .map(|terms| terms.scale_production.0)
             .fold(WHOLE, i64::max);
-        let scaled = metered * i128::from(scale) / i128::from(WHOLE);
+        let scaled = metered_wh * i128::from(scale) / i128::from(WHOLE);
+
+        // Firm agreements and contracts for difference are paid for whether or not there is a surplus.
         let mut energy = scaled;
         let mut rate = prices.largest();
         for ppa in &community.ppa {
@@ -62,43 +71,48 @@ impl Bound {
                 rate = rate.max(values.series(index)?.largest);
             }
         }
+
         if let Some(SharingPrice::Agreed(price)) = community.sharing.as_ref().map(|sharing| sharing.price) {
             rate = rate.max(price.0.abs());
         }
         if let Some(auction) = Auction::new(community, values, prices)? {
-            let (imported, price) = auction.magnitude();
-            // A watt-hour may also be ordered in error, and then be settled as imbalance.
-            energy = 4 * (energy + imported);
-            rate = rate.max(price);
+            let magnitude = auction.magnitude();
+            energy = AUCTION_ENERGY_FACTOR * (energy + magnitude.energy_wh);
+            rate = rate.max(magnitude.largest_price);
         }
-        let by_tariff: Vec<i64> = prices
-            .tariffs
-            .iter()
-            .map(|tariff| tariff.largest_fees())
-            .collect();
-        let monthly = prices
-            .tariff_of
-            .iter()
-            .map(|tariff| i128::from(by_tariff[*tariff]));
-        let fees = monthly.sum::<i128>() * (quarters / (28 * 96) + 2);
-        Ok(Self { energy, rate, fees })
+
+        Ok(Self {
+            energy_wh: energy,
+            rate,
+            fees: largest_fees(prices, quarters),
+        })
     }
 
     /// Adds watt-hours that are charged or ordered, and an order's price.
-    pub(super) fn with(self, energy: i64, price: i64) -> Self {
+    pub(super) fn with(self, energy_wh: i64, price: i64) -> Self {
         Self {
-            energy: self.energy + 4 * i128::from(energy),
+            energy_wh: self.energy_wh + AUCTION_ENERGY_FACTOR * i128::from(energy_wh),
             rate: self.rate.max(price),
             ..self
         }
     }
 
     pub(super) fn fits(&self) -> bool {
-        let money = self
-            .energy
-            .saturating_mul(i128::from(self.rate) * RATES_PER_WATT_HOUR)
-            / 1_000
-            + self.fees;
-        self.energy.max(money) <= LARGEST_SUM
+        let rate_per_kwh = i128::from(self.rate) * RATES_PER_WATT_HOUR;
+        let money = self.energy_wh.saturating_mul(rate_per_kwh) / 1_000 + self.fees;
+        self.energy_wh.max(money) <= LARGEST_SUM
     }
+}
+
+/// Returns a bound on all members' monthly fees over a number of quarter-hours.
+fn largest_fees(prices: &PriceTable, quarters: i128) -> i128 {
+    let by_tariff = Vec::from_iter(prices.tariffs.iter().map(|tariff| tariff.largest_fees()));
+    let by_member = prices
+        .tariff_of
+        .iter()
+        .map(|tariff| i128::from(by_tariff[*tariff]));
+
+    // The period can begin and end with a part of a month.
+    let months = quarters / QUARTERS_IN_SHORTEST_MONTH + 2;
+    by_member.sum::<i128>() * months
 }

@@ -17,7 +17,7 @@ use crate::input::meter_values::MeterValues;
 use crate::input::tariff::PriceTable;
 
 /// Quarter-hours fetched at once; one member's values then fill two cache lines.
-const BLOCK: usize = 16;
+const BLOCK_EPOCHS: usize = 16;
 
 /// The stages of trading with their buffers. Each thread has a clone.
 #[derive(Clone)]
@@ -31,7 +31,8 @@ pub(crate) struct Market {
     has_trades: bool,
     /// Since the last [`Self::take`].
     totals: Totals,
-    empty: Totals,
+    /// What [`Self::take`] resets the totals to.
+    empty_totals: Totals,
 }
 
 impl Market {
@@ -51,7 +52,7 @@ impl Market {
             coverage: CoverageBuffers::default(),
             has_trades: community.has_trades(),
             totals: Totals::new(community),
-            empty: Totals::new(community),
+            empty_totals: Totals::new(community),
         })
     }
 
@@ -104,6 +105,7 @@ impl Market {
     /// Trades one epoch of the timeline. `row` has the watt-hours that each member used and produced.
     pub(crate) fn step(&mut self, epoch: u64, row: &[(u32, u32)]) {
         self.serve_agreements(epoch, row);
+
         let quarter = &mut self.quarter;
         let totals = &mut self.totals;
         if let Some(auction) = &mut self.auction {
@@ -112,9 +114,11 @@ impl Market {
         if let Some(sharing) = &mut self.sharing {
             sharing.share(quarter, totals);
         }
+        // The fills are delivered only now, so that sharing never sees one that no meter backs.
         if let Some(auction) = &self.auction {
             auction.deliver(quarter, totals);
         }
+
         if self.has_trades {
             self.coverage.apply(epoch, &mut quarter.members);
         }
@@ -125,11 +129,12 @@ impl Market {
 
     /// Returns the totals of the steps since the last call.
     pub(crate) fn take(&mut self) -> Totals {
-        std::mem::replace(&mut self.totals, self.empty.clone())
+        std::mem::replace(&mut self.totals, self.empty_totals.clone())
     }
 
     /// Trades consecutive epochs, and takes the totals.
     pub(crate) fn run(&mut self, values: &MeterValues, epochs: Range<u64>) -> Totals {
+        // A forecast from yesterday must first see the day before. The totals of that day are discarded.
         let history = self.auction.as_ref().map(|auction| auction.history(epochs.start));
         if let Some(history) = history.filter(|history| !history.is_empty()) {
             self.run_with(values, history, |_| ());
@@ -145,8 +150,8 @@ impl Market {
         mut observe: impl FnMut(&Quarter),
     ) -> Totals {
         let mut block = Vec::new();
-        for first in epochs.clone().step_by(BLOCK) {
-            values.block(first, (first..epochs.end).take(BLOCK).count(), &mut block);
+        for first in epochs.clone().step_by(BLOCK_EPOCHS) {
+            values.block(first, (first..epochs.end).take(BLOCK_EPOCHS).count(), &mut block);
             for (epoch, row) in (first..).zip(block.chunks(self.quarter.members.len())) {
                 self.step(epoch, row);
                 observe(&self.quarter);

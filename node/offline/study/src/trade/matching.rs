@@ -1,12 +1,12 @@
 //! The 24/7 score: how much of a member's use is matched, hour by hour, by its own and its contracted production.
 //!
 //! Each watt-hour that is produced counts for one member only. A seller loses what it has contracted away, and if that is more
-//! than it produced, its buyers get the production in proportion.
+//! than it produced, its buyers get the production in proportion (docs/reference/study-results.md, "The 24/7
+//! score").
 
 use super::outcome::Account;
-use super::quarter::{Position, up_to};
-use crate::details::Details;
-use crate::details::ratio;
+use super::quarter::{Position, prorate};
+use crate::details::{Details, ratio};
 use crate::input::community::Model;
 use crate::table::Column;
 
@@ -26,18 +26,29 @@ struct Tally {
     matched: i64,
 }
 
+/// What an agreement covers in one quarter-hour.
+#[derive(Clone)]
+struct Contracted {
+    seller: usize,
+    buyer: usize,
+    energy: i64,
+}
+
 /// The members' tallies.
 #[derive(Clone)]
 pub(super) struct Matching {
     members: Vec<Tally>,
-    /// The seller, the buyer and the energy of this quarter-hour's agreements.
-    contracted: Vec<(usize, usize, i64)>,
+    /// This quarter-hour's agreements. They are credited at its end, when each seller's total is known.
+    contracted: Vec<Contracted>,
 }
 
 impl Matching {
     /// Returns `None` unless the community has agreements or asks for the score.
     pub(super) fn of(community: &Model) -> Option<Self> {
-        (community.results.matching || !community.ppa.is_empty()).then(|| Self {
+        if !community.results.matching && community.ppa.is_empty() {
+            return None;
+        }
+        Some(Self {
             members: vec![Tally::default(); community.member.len()],
             contracted: Vec::new(),
         })
@@ -47,7 +58,11 @@ impl Matching {
     pub(super) fn contract(&mut self, seller: usize, buyer: usize, energy: i64) {
         if energy > 0 {
             self.members[seller].sold += energy;
-            self.contracted.push((seller, buyer, energy));
+            self.contracted.push(Contracted {
+                seller,
+                buyer,
+                energy,
+            });
         }
     }
 
@@ -58,15 +73,16 @@ impl Matching {
 
     /// Ends a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position], ends_hour: bool) {
-        for (seller, buyer, energy) in self.contracted.drain(..) {
-            let made = members[seller].made;
-            let sold = self.members[seller].sold;
-            self.members[buyer].hour_supply += if sold > made {
-                up_to(energy, made, sold)
+        for deal in self.contracted.drain(..) {
+            let made = members[deal.seller].made;
+            let sold = self.members[deal.seller].sold;
+            self.members[deal.buyer].hour_supply += if sold > made {
+                prorate(deal.energy, made, sold)
             } else {
-                energy
+                deal.energy
             };
         }
+
         for (tally, member) in self.members.iter_mut().zip(members) {
             tally.hour_used += member.consumed();
             tally.hour_supply += (member.made - std::mem::take(&mut tally.sold)).max(0);
@@ -100,6 +116,7 @@ impl Matching {
                 .zip(accounts)
                 .map(|(tally, account)| account.used + tally.flexible),
         );
+
         for (name, matched) in [("matching_hourly", hourly), ("matching_period", period)] {
             let total = ratio(matched.iter().sum(), used.iter().sum());
             let scores = matched

@@ -7,11 +7,12 @@ use crate::input::community::Model;
 use crate::input::quantity::{Factor, WHOLE};
 use crate::input::tariff::cost;
 
-/// Starts a quarter-hour from the meter values.
+/// Starts a quarter-hour from the watt-hours that each member used and produced.
 pub(super) fn read(row: &[(u32, u32)], quarter: &mut Quarter, totals: &mut Totals) {
     let grid_co2 = quarter.table.co2.at(quarter.epoch);
     let mut sums = QuarterHour::default();
     let mut all_own_use = 0;
+
     let members = quarter.members.iter_mut().zip(&quarter.terms);
     for (((used, made), (member, terms)), account) in
         row.iter().zip(members).zip(&mut totals.outcome.accounts)
@@ -19,26 +20,31 @@ pub(super) fn read(row: &[(u32, u32)], quarter: &mut Quarter, totals: &mut Total
         let used = i64::from(*used);
         let made = terms.scale_production.of(i64::from(*made));
         let own_use = used.min(made);
+
         account.used += used;
         account.made += made;
         account.own_use += own_use;
         sums.used += used;
         sums.made += made;
         all_own_use += own_use;
+
+        // Outside its dates, a member takes no part in sharing or a market.
+        let withheld = if terms.period.contains(quarter.date) {
+            terms.participation.map_or(0, |share| WHOLE - i64::from(share.0))
+        } else {
+            WHOLE
+        };
         *member = Position {
             used,
             made,
             offers: made - own_use,
             needs: used - own_use,
             co2: cost(used - own_use, grid_co2),
-            withheld: if terms.period.contains(quarter.date) {
-                terms.participation.map_or(0, |share| WHOLE - i64::from(share.0))
-            } else {
-                WHOLE
-            },
+            withheld,
             ..Position::default()
         };
     }
+
     totals.outcome.quarters.push(sums);
     totals.coverage.own_use.push(all_own_use);
 }

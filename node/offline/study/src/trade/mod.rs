@@ -43,8 +43,8 @@ use outcome::Outcome;
 pub(crate) struct Inputs<'a> {
     pub(crate) values: &'a MeterValues,
     pub(crate) timeline: Arc<Timeline>,
-    /// Watt-hours used and produced, in all.
-    energy: i128,
+    /// What all members used and produced, added up.
+    metered_wh: i128,
     last_plan: batteries::LastPlan,
 }
 
@@ -54,7 +54,7 @@ impl<'a> Inputs<'a> {
         Ok(Self {
             values,
             timeline,
-            energy: values.total(),
+            metered_wh: values.total(),
             last_plan: batteries::LastPlan::default(),
         })
     }
@@ -64,7 +64,7 @@ impl<'a> Inputs<'a> {
         Self {
             values: self.values,
             timeline: Arc::clone(&self.timeline),
-            energy: self.energy,
+            metered_wh: self.metered_wh,
             last_plan: batteries::LastPlan::default(),
         }
     }
@@ -77,24 +77,25 @@ impl<'a> Inputs<'a> {
     /// Returns the market of a variant, before its first quarter-hour.
     pub(crate) fn market(&self, community: &Model) -> Result<Market, CommunityError> {
         let prices = self.prices(community)?;
-        magnitude::check(community, self.values, &prices, self.energy)?;
-        let batteries = self.last_plan.of(community, self.values, &prices)?;
-        magnitude::check(
-            community,
-            self.values,
-            &prices,
-            self.energy
-                + batteries
-                    .throughput()
-                    .max(batteries.fallback.as_ref().map_or(0, |plan| plan.throughput())),
-        )?;
+        magnitude::check(community, self.values, &prices, self.metered_wh)?;
+
+        // Batteries add to the energy that is billed, so the check is repeated once their schedules are
+        // known.
+        let plan = self.last_plan.of(community, self.values, &prices)?;
+        let fallback_wh = plan.fallback.as_ref().map_or(0, |fallback| fallback.throughput());
+        let energy_wh = self.metered_wh + plan.throughput().max(fallback_wh);
+        magnitude::check(community, self.values, &prices, energy_wh)?;
+
         let ages = community.agreement_ages();
         let market = Market::new(community, self.values, prices, &ages)?;
-        let Some(fallback) = batteries.fallback.clone() else {
-            return self.with_plan(market, batteries, community);
+        let Some(fallback) = plan.fallback.clone() else {
+            return self.with_plan(market, plan, community);
         };
+
+        // A joint plan can be worse than the owners' own if their trading is restricted, so both are traded
+        // and compared (docs/reference/community-file.md, "Planning").
         let own = self.with_plan(market.clone(), fallback, community)?;
-        let joint = self.with_plan(market, batteries, community)?;
+        let joint = self.with_plan(market, plan, community)?;
         // Unserved energy comes first, because it lowers the bills.
         let rank = |market: &Market| (market.batteries.unserved(), self.trade(market).outcome.bill());
         Ok(if rank(&own) < rank(&joint) { own } else { joint })
@@ -108,12 +109,15 @@ impl<'a> Inputs<'a> {
         community: &Model,
     ) -> Result<Market, CommunityError> {
         market.batteries = plan;
-        if let Some(tree) = community.tree()? {
-            market.batteries =
-                (self.last_plan).within(tree, market.batteries, community, self.values, &self.timeline)?;
-            let energy = self.energy + market.batteries.throughput();
-            magnitude::check(community, self.values, market.prices(), energy)?;
-        }
+        let Some(tree) = community.tree()? else {
+            return Ok(market);
+        };
+
+        market.batteries =
+            self.last_plan
+                .within(tree, market.batteries, community, self.values, &self.timeline)?;
+        let energy_wh = self.metered_wh + market.batteries.throughput();
+        magnitude::check(community, self.values, market.prices(), energy_wh)?;
         Ok(market)
     }
 
@@ -143,15 +147,12 @@ pub(crate) fn each(
     ages: &[u64],
 ) -> Result<Vec<Outcome>, CommunityError> {
     let timeline = Arc::new(Timeline::new(community.time_zone.as_deref(), epochs.clone())?);
-    let mut market = Market::new(
-        community,
-        values,
-        PriceTable::new(community, values, &timeline)?,
-        ages,
-    )?;
+    let prices = PriceTable::new(community, values, &timeline)?;
+    let mut market = Market::new(community, values, prices, ages)?;
     if let Some(sharing) = &mut market.sharing {
         sharing.deducts_shortfall = true;
     }
+
     Ok(epochs
         .map(|epoch| market.run(values, epoch..epoch + 1).outcome)
         .collect())
@@ -161,6 +162,7 @@ pub(crate) fn each(
 pub(crate) fn run(community: &Model, inputs: &Inputs) -> Result<(Outcome, Details), CommunityError> {
     let market = inputs.market(community)?;
     let (outcome, mut details) = inputs.trade(&market).finish(market.prices());
+
     market.batteries.report(community, &mut details);
     details.net_flow = net_flow(&details.coverage, market.prices());
     details
@@ -170,6 +172,8 @@ pub(crate) fn run(community: &Model, inputs: &Inputs) -> Result<(Outcome, Detail
     Ok((outcome, details))
 }
 
+/// Returns what the community as a whole exchanged with the grid. Within a quarter-hour, the need that no
+/// member covered and the surplus that no member used cancel each other, even if they were not traded.
 fn net_flow(coverage: &Coverage, prices: &PriceTable) -> NetFlow {
     let mut net = NetFlow::default();
     for (epoch, [uncovered, unused]) in prices.timeline.epochs.clone().zip(&coverage.quarter_remainders) {

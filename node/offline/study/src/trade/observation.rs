@@ -4,7 +4,9 @@ use std::ops::Range;
 
 use market::auction::Order;
 
-use super::outcome::Account;
+use super::auction::Auction;
+use super::outcome::{Account, Traded};
+use super::quarter::{GridExchange, Position};
 use super::{Inputs, Market};
 use crate::CommunityError;
 use crate::input::community::{Delivery, Model};
@@ -54,6 +56,21 @@ pub(crate) struct Observation {
     pub(crate) traded: Vec<i64>,
 }
 
+/// An agreement that delivers energy, with its parties as indexes of members.
+struct PhysicalAgreement {
+    /// Its index among the community's agreements.
+    number: usize,
+    seller: usize,
+    buyer: usize,
+}
+
+/// What agreements delivered to and from a member in a quarter-hour.
+#[derive(Clone, Default)]
+struct Deliveries {
+    bought_wh: i64,
+    sold_wh: i64,
+}
+
 /// Without `ages`, the agreements have those that the tables were computed with.
 pub(crate) fn observe(
     community: &Model,
@@ -78,11 +95,17 @@ pub(crate) fn observe_market(
     epochs: Range<u64>,
 ) -> Observation {
     let index = |name: &str| community.member_index(name).expect("checked");
-    let physical: Vec<[usize; 3]> = (community.ppa.iter().enumerate())
+    let numbered = community.ppa.iter().enumerate();
+    let physical: Vec<PhysicalAgreement> = numbered
         .filter(|(_, ppa)| ppa.delivery != Delivery::Cfd)
-        .map(|(number, ppa)| [number, index(&ppa.seller), index(&ppa.buyer)])
+        .map(|(number, ppa)| PhysicalAgreement {
+            number,
+            seller: index(&ppa.seller),
+            buyer: index(&ppa.buyer),
+        })
         .collect();
-    // An empty run shows a forecast the day before.
+
+    // This run trades no epoch of the period, but lets a forecast see the day before it.
     let mut all = market.run(values, epochs.start..epochs.start);
     let mut energy = Vec::new();
     let mut books = Vec::new();
@@ -91,36 +114,18 @@ pub(crate) fn observe_market(
         let totals = market.run_with(values, epoch..epoch + 1, |quarter| {
             positions.clone_from(&quarter.members);
         });
-        let mut now = Energy::default();
-        let mut traded = vec![(0, 0); positions.len()];
-        for [number, seller, buyer] in &physical {
-            let delivered = totals.outcome.agreements[*number].energy;
-            now.agreements.push(delivered);
-            traded[*buyer].0 += delivered;
-            traded[*seller].1 += delivered;
-        }
-        let auction = market.auction().map(|auction| auction.last_book());
-        books.extend(auction.map(|(book, _)| book.to_vec()));
-        for (number, (member, (bought, sold))) in positions.iter().zip(traded).enumerate() {
-            let (from_grid, to_grid) = member.grid();
-            let deviation = auction.map_or(0, |(_, deviations)| deviations[number]);
-            now.shortfall += (sold - member.offers).max(0);
-            now.members.push(MemberEnergy {
-                drawn: member.needs,
-                fed_in: member.offers,
-                drawn_co2: member.co2,
-                produced: member.made,
-                battery: member.needs - member.offers - (member.used - member.made),
-                fill: member.bought - bought - (member.sold - sold),
-                imbalance: deviation.clamp(-to_grid, from_grid),
-                pool: member.pool_need() - member.pool_offer(),
-                shared: member.shared,
-                co2: member.footprint(),
-            });
-        }
-        energy.push(now);
+
+        let auction = market.auction();
+        books.extend(auction.map(|auction| auction.book().to_vec()));
+        energy.push(quarter_energy(
+            &positions,
+            &physical,
+            &totals.outcome.agreements,
+            auction,
+        ));
         all.add(totals);
     }
+
     let (outcome, _) = all.finish(market.prices());
     Observation {
         energy,
@@ -128,4 +133,41 @@ pub(crate) fn observe_market(
         traded: outcome.quarters.iter().map(|quarter| quarter.traded).collect(),
         accounts: outcome.accounts,
     }
+}
+
+/// Returns the quantities of the quarter-hour that has just been traded. `traded` is by agreement.
+fn quarter_energy(
+    positions: &[Position],
+    physical: &[PhysicalAgreement],
+    traded: &[Traded],
+    auction: Option<&Auction>,
+) -> Energy {
+    let mut energy = Energy::default();
+    let mut deliveries = vec![Deliveries::default(); positions.len()];
+    for agreement in physical {
+        let delivered = traded[agreement.number].energy;
+        energy.agreements.push(delivered);
+        deliveries[agreement.buyer].bought_wh += delivered;
+        deliveries[agreement.seller].sold_wh += delivered;
+    }
+
+    for (index, (member, agreed)) in positions.iter().zip(deliveries).enumerate() {
+        let GridExchange { from_grid, to_grid } = member.grid();
+        let deviation = auction.map_or(0, |auction| auction.deviation(index));
+        energy.shortfall += (agreed.sold_wh - member.offers).max(0);
+        energy.members.push(MemberEnergy {
+            drawn: member.needs,
+            fed_in: member.offers,
+            drawn_co2: member.co2,
+            produced: member.made,
+            battery: member.needs - member.offers - (member.used - member.made),
+            // A position adds up agreements and fills.
+            fill: member.bought - agreed.bought_wh - (member.sold - agreed.sold_wh),
+            imbalance: deviation.clamp(-to_grid, from_grid),
+            pool: member.pool_need() - member.pool_offer(),
+            shared: member.shared,
+            co2: member.footprint(),
+        });
+    }
+    energy
 }

@@ -99,12 +99,17 @@ impl Account {
 }
 
 impl Outcome {
-    /// Returns what the report ranks variants by: the least unserved energy, since darkness is no saving, and then the saving in
-    /// the currency's minor unit.
+    /// Returns what the report ranks variants by: the least unserved energy, since a cut is no saving, and
+    /// then the saving in the currency's minor unit.
     pub(crate) fn rank(&self, details: &Details, baseline: &Self, currency: &str) -> (Reverse<i64>, i64) {
-        let unit = 10_i64.pow(6 - billing::currency::decimals(currency));
-        let unserved = (0..self.accounts.len()).map(|member| details.cut(member)[0]);
-        let saving = (baseline.bill() - self.bill() + unit / 2).div_euclid(unit);
+        let unserved = (0..self.accounts.len()).map(|member| {
+            let [unserved, _] = details.cut(member);
+            unserved
+        });
+
+        let millionths_per_unit = 10_i64.pow(6 - billing::currency::decimals(currency));
+        let saving =
+            (baseline.bill() - self.bill() + millionths_per_unit / 2).div_euclid(millionths_per_unit);
         (Reverse(unserved.sum()), saving)
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use allocation::apportion;
 
-use super::quarter::{Position, up_to};
+use super::quarter::{Position, prorate};
 use crate::input::community::keys::Buyer;
 
 /// Shares are given in millionths.
@@ -19,6 +19,7 @@ pub(crate) struct Pool {
     members: Vec<usize>,
     /// Their shares; none if they share by need.
     shares: Vec<i64>,
+    /// Buffers for apportioning, in the order of `members`.
     weights: Vec<i64>,
     parts: Vec<i64>,
 }
@@ -52,16 +53,11 @@ impl Pool {
             available
         } else {
             self.weights.clone_from(&self.shares);
-            let sum: i64 = self.shares.iter().sum();
-            // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
-            let is_all = FULL_SHARE - sum < i64::try_from(self.shares.len()).unwrap_or(FULL_SHARE);
-            if is_all {
-                available
-            } else {
-                up_to(available, sum, FULL_SHARE)
-            }
+            self.covered_by_shares(available)
         };
+
         apportion(total, &self.weights, epoch, &mut self.parts);
+        // A fixed share can exceed the member's need. The rest stays available to later groups.
         let mut taken = 0;
         for (member, part) in self.members.iter().zip(&self.parts) {
             let member = &mut members[*member];
@@ -69,5 +65,18 @@ impl Pool {
             taken += member.shared;
         }
         taken
+    }
+
+    /// Returns the part of `available` that the fixed shares add up to.
+    fn covered_by_shares(&self, available: i64) -> i64 {
+        let sum: i64 = self.shares.iter().sum();
+
+        // Shares that miss 1 only by rounding, such as three times 0.333333, count as 1.
+        let is_all = FULL_SHARE - sum < i64::try_from(self.shares.len()).unwrap_or(FULL_SHARE);
+        if is_all {
+            available
+        } else {
+            prorate(available, sum, FULL_SHARE)
+        }
     }
 }

@@ -92,6 +92,12 @@ pub(crate) struct Position {
     pub(super) supplied: i64,
 }
 
+/// The watt-hours that a member exchanges with its supplier in a quarter-hour, in one direction at most.
+pub(super) struct GridExchange {
+    pub(super) from_grid: i64,
+    pub(super) to_grid: i64,
+}
+
 impl Position {
     /// Returns the use with that of flexible loads.
     pub(super) fn consumed(&self) -> i64 {
@@ -109,20 +115,20 @@ impl Position {
     }
 
     /// Returns the surplus after agreements. A firm seller's shortfall comes from the grid.
-    pub(super) fn left(&self) -> i64 {
+    pub(super) fn surplus(&self) -> i64 {
         self.balance().max(0)
     }
 
     /// Returns the need after agreements, or the surplus if negative.
     pub(super) fn open(&self) -> i64 {
-        self.unmet() - self.left()
+        self.unmet() - self.surplus()
     }
 
     /// Returns the part of an amount that takes part in sharing.
     pub(super) fn pooled(&self, amount: i64) -> i64 {
         match self.withheld {
             0 => amount,
-            withheld => up_to(amount, WHOLE - withheld, WHOLE),
+            withheld => prorate(amount, WHOLE - withheld, WHOLE),
         }
     }
 
@@ -135,37 +141,42 @@ impl Position {
     /// Returns what the member offers to the pool.
     pub(super) fn pool_offer(&self) -> i64 {
         self.after_auction
-            .map_or_else(|| self.pooled(self.left()), |rest| (-rest).max(0))
+            .map_or_else(|| self.pooled(self.surplus()), |rest| (-rest).max(0))
     }
 
-    /// What the supplier delivers in the end, and what it takes.
-    pub(super) fn grid(&self) -> (i64, i64) {
-        let left = self.offers - self.needs + self.bought + self.shared - self.sold - self.given;
-        ((-left).max(0), left.max(0))
+    /// Returns what the supplier delivers or takes after all trades.
+    pub(super) fn grid(&self) -> GridExchange {
+        let excess = self.offers - self.needs + self.bought + self.shared - self.sold - self.given;
+        GridExchange {
+            from_grid: (-excess).max(0),
+            to_grid: excess.max(0),
+        }
     }
 
     /// Grams of CO2 of the need that no member's production covered.
     pub(super) fn footprint(&self) -> i64 {
-        self.co2 - part_of(self.co2, self.covered, self.needs)
+        self.co2 - co2_of_part(self.co2, self.covered, self.needs)
     }
 }
 
-/// `amount × of / total`, rounded down.
-pub(super) fn up_to(amount: i64, of: i64, total: i64) -> i64 {
-    match amount.checked_mul(of) {
-        Some(product) => product / total,
-        None => i64::try_from(i128::from(amount) * i128::from(of) / i128::from(total)).unwrap_or(i64::MAX),
+/// Returns `amount × part / whole`, rounded towards zero.
+pub(super) fn prorate(amount: i64, part: i64, whole: i64) -> i64 {
+    match amount.checked_mul(part) {
+        Some(product) => product / whole,
+        None => i64::try_from(i128::from(amount) * i128::from(part) / i128::from(whole)).unwrap_or(i64::MAX),
     }
 }
 
 /// The CO2 that goes with a part of some energy, as the ledger rounds it.
-fn part_of(co2: i64, part: i64, energy: i64) -> i64 {
+fn co2_of_part(co2: i64, part: i64, energy: i64) -> i64 {
     if co2 == 0 || part == 0 {
         return 0;
     }
     if part == energy {
         return co2;
     }
+
+    // This rounds half up like the general case below, but avoids its 128-bit division.
     if let Some(product @ 0..) = co2.checked_mul(part)
         && energy > 0
     {

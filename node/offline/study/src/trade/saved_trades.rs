@@ -8,6 +8,7 @@ use crate::details::Details;
 use crate::digest::Hasher;
 use crate::input::community::Model;
 
+/// One round of a multiplicative hash. The factor is 2^64 divided by the golden ratio.
 fn mix(state: u64, value: i64) -> u64 {
     let product = (state ^ value.cast_unsigned()).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     product ^ (product >> 32)
@@ -28,16 +29,23 @@ pub(crate) fn record_or_check(community: &mut Model, details: &mut Details) {
     let Some(block) = &mut community.trades else {
         return;
     };
+
     let mut hasher = Hasher::default();
     hasher.add(&details.mechanism_inputs.to_le_bytes());
     for member in &community.member {
         hasher.add(member.name.as_bytes());
+        // No UTF-8 text contains this byte, so it separates the names.
         hasher.add(&[0xff]);
     }
+
     // The letter keeps spreadsheets from reading it as a number.
     let inputs = format!("x{:.12}", hasher.finish());
+    if block.file.is_none() {
+        block.made_for = Some(inputs);
+        return;
+    }
+
     match &block.made_for {
-        _ if block.file.is_none() => block.made_for = Some(inputs),
         Some(saved) if *saved != inputs => {
             let warning = "the saved trades were made for other inputs: the period, members, needs, surpluses or prices have changed, \
                            so these are not the mechanism's results. Run it again in Python, and save the study";

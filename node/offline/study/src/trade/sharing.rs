@@ -1,4 +1,6 @@
 //! The stage that shares the surplus that agreements left. Sellers contribute and are paid in proportion to their surplus.
+//!
+//! The rules are in docs/reference/community-file.md, "Sharing".
 
 use std::sync::Arc;
 
@@ -6,7 +8,7 @@ use allocation::apportion;
 use jiff::civil::Date;
 
 use super::pool::Pool;
-use super::quarter::{Position, Quarter, up_to};
+use super::quarter::{Position, Quarter, prorate};
 use super::totals::Totals;
 use crate::input::community::keys::Buyer;
 use crate::input::community::period::Period;
@@ -33,7 +35,8 @@ pub(super) struct Sharing {
 impl Sharing {
     /// Returns `None` if the community does not share.
     pub(super) fn new(community: &Model) -> Option<Self> {
-        community.sharing.as_ref().map(|_| Self {
+        community.sharing.as_ref()?;
+        Some(Self {
             buyers: community.dated_buyers().into(),
             date: None,
             pools: Vec::new(),
@@ -45,33 +48,12 @@ impl Sharing {
         })
     }
 
+    /// Shares a quarter-hour's surplus, and books the payments.
     pub(super) fn share(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
-        if self.date.replace(quarter.date) != Some(quarter.date) {
-            // Only the day's members take turns in rounding, so that a join or a move changes no other day.
-            let buyers = self
-                .buyers
-                .iter()
-                .filter(|(_, period)| period.contains(quarter.date));
-            self.pools = Pool::all(buyers.map(|(buyer, _)| buyer));
-        }
-        self.sellers.clear();
-        self.offers.clear();
-        for (index, member) in quarter.members.iter().enumerate() {
-            if let offer @ 1.. = member.pool_offer() {
-                self.sellers.push(index);
-                self.offers.push(offer);
-            }
-        }
-        let offered: i64 = self.offers.iter().sum();
-        let shortfall: i64 = if self.deducts_shortfall {
-            quarter
-                .members
-                .iter()
-                .map(|member| (-member.balance()).max(0))
-                .sum()
-        } else {
-            0
-        };
+        self.form_pools(quarter.date);
+        let offered = self.collect_offers(&quarter.members);
+        let shortfall = self.shortfall(&quarter.members);
+
         let mut shared = 0;
         if offered > shortfall {
             for pool in &mut self.pools {
@@ -82,41 +64,83 @@ impl Sharing {
             totals.sharing_prices.push(None);
             return;
         }
+
         let paid = self.charge_buyers(quarter, totals);
-        totals
-            .sharing_prices
-            .push(Some(paid as f64 / shared as f64 / 1e3));
+        let price_per_kwh = paid as f64 / shared as f64 / 1e3;
+        totals.sharing_prices.push(Some(price_per_kwh));
+
         let parts = if shared == offered {
             &self.offers
         } else {
             apportion(shared, &self.offers, quarter.epoch, &mut self.parts);
             &self.parts
         };
+
+        // Rounding the running total, and not each part, makes the sellers receive exactly what was paid.
         let mut given = 0;
         let mut received = 0;
         for (seller, part) in self.sellers.iter().zip(parts) {
             quarter.members[*seller].given = *part;
             given += part;
-            let until = up_to(paid, given, shared);
-            totals.outcome.accounts[*seller].receive(until - received);
-            received = until;
+            let due_so_far = prorate(paid, given, shared);
+            totals.outcome.accounts[*seller].receive(due_so_far - received);
+            received = due_so_far;
         }
     }
 
-    /// Returns what the buyers pay to the sellers.
+    /// Forms the pools anew when a day begins. Only the day's members take turns in rounding, so that a join
+    /// or a move changes no other day.
+    fn form_pools(&mut self, date: Date) {
+        if self.date == Some(date) {
+            return;
+        }
+
+        self.date = Some(date);
+        let buyers = self.buyers.iter().filter(|(_, period)| period.contains(date));
+        self.pools = Pool::all(buyers.map(|(buyer, _)| buyer));
+    }
+
+    /// Lists the sellers with their offers, and returns the sum of these.
+    fn collect_offers(&mut self, members: &[Position]) -> i64 {
+        self.sellers.clear();
+        self.offers.clear();
+        for (index, member) in members.iter().enumerate() {
+            let offer = member.pool_offer();
+            if offer > 0 {
+                self.sellers.push(index);
+                self.offers.push(offer);
+            }
+        }
+        self.offers.iter().sum()
+    }
+
+    /// Returns the watt-hours by which firm sellers reduce the surplus.
+    fn shortfall(&self, members: &[Position]) -> i64 {
+        if !self.deducts_shortfall {
+            return 0;
+        }
+        members.iter().map(|member| (-member.balance()).max(0)).sum()
+    }
+
+    /// Books what the buyers pay to the sellers, and returns its sum without VAT.
     fn charge_buyers(&self, quarter: &Quarter, totals: &mut Totals) -> i64 {
-        let sum = |of: fn(&Position) -> i64| {
+        let pooled_sum = |amount: fn(&Position) -> i64| {
             quarter
                 .members
                 .iter()
-                .map(|member| member.pooled(of(member)))
+                .map(|member| member.pooled(amount(member)))
                 .sum()
         };
         let pricing = quarter.table.of_sharing(quarter.epoch);
+        // Only a price rule looks at supply and demand, so an agreed price saves these two passes.
         let (offered, needed) = match pricing {
             SharingPrice::Agreed(_) => (0, 0),
-            SharingPrice::Rule(_) => (sum(|member| member.offers), sum(|member| member.needs)),
+            SharingPrice::Rule(_) => (
+                pooled_sum(|member| member.offers),
+                pooled_sum(|member| member.needs),
+            ),
         };
+
         let price = |member: usize| match pricing {
             SharingPrice::Agreed(price) => price,
             SharingPrice::Rule(rule) => {
@@ -130,13 +154,10 @@ impl Sharing {
                 rule.price(offered, needed, Price(buy), Price(prices.sell))
             }
         };
+
         let mut paid = 0;
-        for (index, member) in quarter
-            .members
-            .iter()
-            .enumerate()
-            .filter(|(_, member)| member.shared > 0)
-        {
+        let members = quarter.members.iter().enumerate();
+        for (index, member) in members.filter(|(_, member)| member.shared > 0) {
             let value = cost(member.shared, price(index).0);
             totals.outcome.accounts[index].pay(value);
             paid += value;

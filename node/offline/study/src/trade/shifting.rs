@@ -36,14 +36,19 @@ pub(crate) fn assess(
     let mut savings = vec![0; outcome.accounts.len()];
     if let Some(unshifted) = community.without_shifting() {
         let (before, details_before) = super::run(&unshifted, inputs)?;
-        if (0..savings.len()).any(|member| details.cut(member)[0] != details_before.cut(member)[0]) {
+        let is_served_differently = |member: usize| {
+            let [unserved, _] = details.cut(member);
+            let [unserved_before, _] = details_before.cut(member);
+            unserved != unserved_before
+        };
+        if (0..savings.len()).any(is_served_differently) {
             let warning = "`saving_by_shifting` compares bills with different unserved energy, which nobody pays for; \
                            a variant with control = \"on-arrival\" shows what the lines cut without shifting";
             details.warnings.push(warning.to_owned());
         }
 
-        for ((saving, before), now) in savings.iter_mut().zip(&before.accounts).zip(&outcome.accounts) {
-            *saving = before.bill - now.bill;
+        for ((saving, before), after) in savings.iter_mut().zip(&before.accounts).zip(&outcome.accounts) {
+            *saving = before.bill - after.bill;
         }
     }
     let saving: i64 = savings.iter().sum();
@@ -54,12 +59,13 @@ pub(crate) fn assess(
         .variant
         .push(("saving_by_shifting", Column::money([saving])));
 
+    if shifted <= 0 {
+        return Ok(None);
+    }
     let decimals = billing::currency::decimals(&community.currency) as usize;
-    Ok((shifted > 0).then(|| {
-        format!(
-            "flexible loads shifted {shifted_kwh:.1} kWh, which saved {:.decimals$} {}",
-            saving as f64 / 1e6,
-            community.currency
-        )
-    }))
+    Ok(Some(format!(
+        "flexible loads shifted {shifted_kwh:.1} kWh, which saved {:.decimals$} {}",
+        saving as f64 / 1e6,
+        community.currency
+    )))
 }

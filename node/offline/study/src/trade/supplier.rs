@@ -1,6 +1,6 @@
 //! The last stage: the supplier delivers or takes what is left, and the fees are charged.
 
-use super::quarter::Quarter;
+use super::quarter::{GridExchange, Quarter};
 use super::totals::Totals;
 use crate::input::tariff::cost;
 
@@ -16,16 +16,19 @@ pub(super) fn settle(quarter: &Quarter, totals: &mut Totals) {
         let prices = quarter.prices(index);
         let bought = member.bought + member.shared;
         let sold = member.sold + member.given;
-        let (from_grid, to_grid) = member.grid();
+        let GridExchange { from_grid, to_grid } = member.grid();
+
         account.bought += bought;
         account.sold += sold;
         account.from_grid += from_grid;
         account.to_grid += to_grid;
         account.peak = account.peak.max(from_grid);
         account.co2 += member.footprint();
+
         let charged = cost(from_grid, prices.buy) + cost(bought - member.fee_paid, prices.within);
         *taxed += charged;
         account.bill += charged - cost(to_grid, prices.sell);
+
         sums.traded += bought;
         sums.from_grid += from_grid;
         sums.to_grid += to_grid;
@@ -39,20 +42,18 @@ pub(super) fn charge_monthly_fees(quarter: &Quarter, has_trades: bool, totals: &
     if fees.clone().all(|fees| fees == [0, 0]) {
         return;
     }
+
     let day = table.timeline.day(quarter.epoch);
     let parts: Vec<[i64; 2]> = fees
         .map(|fees| fees.map(|fee| day.part_of_month(fee, quarter.epoch)))
         .collect();
     for (member, tariff) in table.tariff_of.iter().enumerate() {
-        let [always, community] = parts[*tariff];
-        let fee = always
-            + if has_trades && quarter.is_member(member) {
-                community
-            } else {
-                0
-            };
-        totals.monthly_fees[member] += fee;
-        totals.charge(member, fee);
-        totals.tax_at_community_rate(member, fee - always, quarter);
+        let [basic_fee, community_fee] = parts[*tariff];
+        let is_trading = has_trades && quarter.is_member(member);
+        let community_fee = if is_trading { community_fee } else { 0 };
+
+        totals.monthly_fees[member] += basic_fee + community_fee;
+        totals.charge(member, basic_fee + community_fee);
+        totals.tax_at_community_rate(member, community_fee, quarter);
     }
 }

@@ -69,14 +69,12 @@ impl Totals {
     pub(super) fn tax_at_community_rate(&mut self, member: usize, amount: i64, quarter: &Quarter) {
         if quarter.table.has_community_vat {
             self.taxed[member] -= amount;
-            self.add_taxed(
-                member,
-                quarter.table.community_gross(member, quarter.epoch).0,
-                amount,
-            );
+            let gross = quarter.table.community_gross(member, quarter.epoch);
+            self.add_taxed(member, gross.0, amount);
         }
     }
 
+    /// Adds an amount that includes VAT. `gross` is 1 plus its rate, in millionths.
     fn add_taxed(&mut self, member: usize, gross: i64, amount: i64) {
         self.taxed_by_rate
             .entry(gross)
@@ -113,6 +111,7 @@ impl Totals {
     pub(super) fn add(&mut self, later: Self) {
         self.outcome.add(later.outcome);
         self.coverage.add(&later.coverage);
+
         let own = self.taxed.iter_mut().chain(&mut self.monthly_fees);
         for (own, later) in own.zip(later.taxed.iter().chain(&later.monthly_fees)) {
             *own += later;
@@ -122,6 +121,7 @@ impl Totals {
                 self.add_taxed(member, gross, amount);
             }
         }
+
         self.sharing_prices.extend(later.sharing_prices);
         self.auction.add(later.auction);
         if let (Some(own), Some(later)) = (&mut self.matching, &later.matching) {
@@ -137,15 +137,16 @@ impl Totals {
         if let Some(bills) = &self.pooled_bills {
             bills.settle(&mut self.outcome.accounts);
         }
+
+        // Anything is left in `taxed` only if the rates never change, so those of any epoch will do.
         self.assign_vat_rates(prices, prices.timeline.epochs.start);
         let mut vat = vec![0_i64; self.taxed.len()];
         for (&gross, amounts) in &self.taxed_by_rate {
             for (vat, taxed) in vat.iter_mut().zip(amounts) {
-                let part = (i128::from(taxed.abs()) * i128::from(gross - WHOLE) + i128::from(gross / 2))
-                    / i128::from(gross);
-                *vat += i64::try_from(part).unwrap_or(i64::MAX) * taxed.signum();
+                *vat += included_vat(*taxed, gross);
             }
         }
+
         let mut details = Details {
             coverage: self.coverage,
             ..Details::default()
@@ -156,6 +157,7 @@ impl Totals {
                 .push((name, Column::money([amounts.iter().sum()])));
             details.members.push((name, Column::money(amounts)));
         }
+
         if !self.sharing_prices.is_empty() {
             details
                 .quarters
@@ -167,4 +169,12 @@ impl Totals {
         self.auction.report(&mut details);
         (self.outcome, details)
     }
+}
+
+/// Returns the VAT that an amount includes, rounded half away from zero. `gross` is 1 plus the rate, in
+/// millionths.
+fn included_vat(amount: i64, gross: i64) -> i64 {
+    let vat =
+        (i128::from(amount.abs()) * i128::from(gross - WHOLE) + i128::from(gross / 2)) / i128::from(gross);
+    i64::try_from(vat).unwrap_or(i64::MAX) * amount.signum()
 }

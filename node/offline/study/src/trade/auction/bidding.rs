@@ -15,13 +15,26 @@ use crate::input::tariff::Prices;
 use crate::trade::quarter::Quarter;
 
 /// Quarter-hours in 24 hours.
-const DAY: u64 = 96;
+const EPOCHS_PER_DAY: u64 = 96;
 
+/// What files and tariffs add to the bound on a variant's sums.
+#[derive(Default)]
+pub(in crate::trade) struct Magnitude {
+    /// All energy in the files.
+    pub(in crate::trade) energy_wh: i128,
+    /// In millionths of the currency per kWh, without its sign.
+    pub(in crate::trade) largest_price: i64,
+}
+
+/// Where the orders come from (docs/guides/markets.md, "The auction").
 #[derive(Clone)]
 pub(super) enum Bidding {
     Imported(Arc<Orders>),
-    /// With a seed, prices are random.
-    Generated(Forecaster, Option<u64>),
+    Generated {
+        forecaster: Forecaster,
+        /// With a seed, prices are random.
+        seed: Option<u64>,
+    },
     /// Some members submit their own orders, which count as imported.
     Agents {
         /// Their indexes, sorted.
@@ -31,6 +44,7 @@ pub(super) enum Bidding {
     },
 }
 
+/// What members expect when they order (docs/guides/markets.md, "Forecasts and imbalance").
 #[derive(Clone)]
 pub(super) enum Forecaster {
     Exact,
@@ -54,8 +68,9 @@ impl Forecaster {
             Self::Exact => Some(member.open()),
             Self::Yesterday { first, next, past } => {
                 *next = epoch + 1;
-                let slot = &mut past[(epoch % DAY) as usize * quarter.members.len() + index];
-                Some(std::mem::replace(slot, member.open())).filter(|_| epoch >= *first + DAY)
+                let slot = &mut past[(epoch % EPOCHS_PER_DAY) as usize * quarter.members.len() + index];
+                let yesterday = std::mem::replace(slot, member.open());
+                (epoch >= *first + EPOCHS_PER_DAY).then_some(yesterday)
             }
             // The file forecasts the meter values. Batteries, scaling and agreements add no error.
             Self::Imported(net) => {
@@ -81,23 +96,31 @@ impl Bidding {
             Forecast::Yesterday => Forecaster::Yesterday {
                 first: values.first,
                 next: values.first,
-                past: vec![0; DAY as usize * members],
+                past: vec![0; EPOCHS_PER_DAY as usize * members],
             },
             Forecast::File(name) => Forecaster::Imported(values.market_files.forecasts(name)?),
         };
-        Ok(Self::Generated(forecaster, seed))
+        Ok(Self::Generated { forecaster, seed })
     }
 
     pub(super) fn is_imported(&self) -> bool {
-        !matches!(self, Self::Generated(..))
+        !matches!(self, Self::Generated { .. })
     }
 
-    /// Returns the watt-hours and the largest price in the file, if there is one.
-    pub(super) fn magnitude(&self) -> (i128, i64) {
+    pub(super) fn magnitude(&self) -> Magnitude {
         match self {
-            Self::Imported(orders) => (orders.energy, orders.largest),
-            Self::Generated(Forecaster::Imported(forecasts), _) => (forecasts.energy, 0),
-            Self::Generated(..) => (0, 0),
+            Self::Imported(orders) => Magnitude {
+                energy_wh: orders.energy,
+                largest_price: orders.largest,
+            },
+            Self::Generated {
+                forecaster: Forecaster::Imported(forecasts),
+                ..
+            } => Magnitude {
+                energy_wh: forecasts.energy,
+                largest_price: 0,
+            },
+            Self::Generated { .. } => Magnitude::default(),
             Self::Agents { others, .. } => others.magnitude(),
         }
     }
@@ -105,9 +128,10 @@ impl Bidding {
     /// Returns the epochs before `epoch` that the forecast needs and has not seen.
     pub(super) fn history(&self, epoch: u64) -> Range<u64> {
         match self {
-            Self::Generated(Forecaster::Yesterday { first, next, .. }, _) if *next != epoch => {
-                epoch.saturating_sub(DAY).max(*first)..epoch
-            }
+            Self::Generated {
+                forecaster: Forecaster::Yesterday { first, next, .. },
+                ..
+            } if *next != epoch => epoch.saturating_sub(EPOCHS_PER_DAY).max(*first)..epoch,
             _ => epoch..epoch,
         }
     }
@@ -121,8 +145,11 @@ impl Bidding {
         deviations: &mut [i64],
     ) {
         book.clear();
-        let (forecaster, seed) = match self {
-            Self::Imported(orders) => return book.extend(orders.at(quarter.epoch)),
+        match self {
+            Self::Imported(orders) => book.extend(orders.at(quarter.epoch)),
+            Self::Generated { forecaster, seed } => {
+                generate(forecaster, *seed, quarter, row, book, deviations)
+            }
             Self::Agents {
                 agents,
                 submitted,
@@ -131,31 +158,45 @@ impl Bidding {
                 others.place(quarter, row, book, deviations);
                 book.retain(|order| agents.binary_search(&(order.member as usize)).is_err());
                 book.append(submitted);
-                // As in a file: the order of the book decides ties.
-                return book.sort_by_key(|order| order.member);
+
+                // The order of the book decides ties, so it must be the same as with a file.
+                book.sort_by_key(|order| order.member);
             }
-            Self::Generated(forecaster, seed) => (
-                forecaster,
-                seed.map(|seed| splitmix64(splitmix64(seed) ^ quarter.epoch)),
-            ),
-        };
-        for ((number, member), deviation) in (0_u32..).zip(&quarter.members).zip(deviations) {
-            let index = number as usize;
-            let expected = forecaster
-                .expected(quarter, index, row[index])
-                .filter(|_| member.withheld < WHOLE);
-            *deviation = expected.map_or(0, |expected| member.open() - expected);
-            let energy = member.pooled(expected.unwrap_or(0));
-            if energy != 0 {
-                let side = if energy > 0 { Side::Bid } else { Side::Offer };
-                let random = seed.map(|seed| splitmix64(seed ^ u64::from(number)));
-                book.push(Order {
-                    member: number,
-                    side,
-                    energy: energy.abs().min(MAX_ENERGY),
-                    price: limit(quarter.prices(index), side, random),
-                });
-            }
+        }
+    }
+}
+
+/// Adds an order for what each member expects to need or to have left, and sets its error of forecast.
+fn generate(
+    forecaster: &mut Forecaster,
+    seed: Option<u64>,
+    quarter: &Quarter,
+    row: &[(u32, u32)],
+    book: &mut Vec<Order>,
+    deviations: &mut [i64],
+) {
+    // A random price depends only on the seed, the epoch and the member, so threads can split the period
+    // anywhere.
+    let epoch_seed = seed.map(|seed| splitmix64(splitmix64(seed) ^ quarter.epoch));
+
+    for ((number, member), deviation) in (0_u32..).zip(&quarter.members).zip(deviations) {
+        let index = number as usize;
+
+        // The forecaster also sees members who take no part, because they may do so tomorrow.
+        let forecast = forecaster.expected(quarter, index, row[index]);
+        let expected = if member.withheld < WHOLE { forecast } else { None };
+        *deviation = expected.map_or(0, |expected| member.open() - expected);
+
+        let energy = member.pooled(expected.unwrap_or(0));
+        if energy != 0 {
+            let side = if energy > 0 { Side::Bid } else { Side::Offer };
+            let random = epoch_seed.map(|seed| splitmix64(seed ^ u64::from(number)));
+            book.push(Order {
+                member: number,
+                side,
+                energy: energy.abs().min(MAX_ENERGY),
+                price: limit(quarter.prices(index), side, random),
+            });
         }
     }
 }
@@ -164,8 +205,11 @@ impl Bidding {
 fn limit(prices: &Prices, side: Side, random: Option<u64>) -> i64 {
     let highest = prices.buy - prices.within;
     let lowest = prices.sell;
+
+    // The upper half of the product maps 64 random bits evenly to one of the choices.
     let choices = u128::from((highest - lowest).max(0).unsigned_abs()) + 1;
     let margin = random.map_or(0, |random| ((u128::from(random) * choices) >> 64) as i64);
+
     match side {
         Side::Bid => highest - margin,
         Side::Offer => lowest + margin,

@@ -1,4 +1,4 @@
-//! The stage of the double auction (docs/guides/markets.md), or of a table of trades in its place (docs/guides/markets.md).
+//! The stage of the double auction, or of a table of trades in its place (docs/guides/markets.md).
 //!
 //! [`Auction::clear`] runs before sharing and [`Auction::deliver`] after it, so that sharing sees only what the auction leaves to it
 //! and never a fill that the meter doesn't back. Energy is signed: a need or a purchase is positive.
@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use market::auction::{self, MAX_PRICE, Order, Pricing, Side};
 
-use super::quarter::Quarter;
+use super::quarter::{GridExchange, Quarter};
 use super::saved_trades;
 use super::totals::Totals;
 use crate::CommunityError;
@@ -19,7 +19,7 @@ use crate::input::community::trades::TradesBlock;
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::Price;
 use crate::input::tariff::{Curve, PriceTable, cost};
-use bidding::Bidding;
+use bidding::{Bidding, Magnitude};
 
 /// Rounding a meter's use and production changes their difference by less than this many milliwatt-hours.
 const METER_ROUNDING: i64 = 2_000;
@@ -30,8 +30,8 @@ pub(super) struct Auction {
     mechanism: Mechanism,
     engine: auction::Auction,
     book: Vec<Order>,
-    /// By tariff: `imbalance_buy` and `imbalance_sell`.
-    imbalance: Vec<[Option<Curve>; 2]>,
+    /// By tariff.
+    imbalance: Vec<ImbalancePrices>,
     /// By member: purchases less sales. Its orders can't cross, so an auction fills only one side.
     fills: Vec<i64>,
     /// By member: the need beyond what was expected.
@@ -42,6 +42,13 @@ pub(super) struct Auction {
     pub(super) excluded: Vec<usize>,
 }
 
+/// A tariff's `imbalance_buy` and `imbalance_sell`. Without one, the supplier's usual price applies.
+#[derive(Clone)]
+struct ImbalancePrices {
+    buy: Option<Curve>,
+    sell: Option<Curve>,
+}
+
 /// What decides the fills.
 #[derive(Clone)]
 enum Mechanism {
@@ -50,7 +57,7 @@ enum Mechanism {
 }
 
 /// Returns the part of `amount` that lies between 0 and `limit`.
-fn within(amount: i64, limit: i64) -> i64 {
+fn clamp_towards_zero(amount: i64, limit: i64) -> i64 {
     amount.clamp(limit.min(0), limit.max(0))
 }
 
@@ -67,6 +74,7 @@ impl Auction {
             (None, Some(table)) => Mechanism::Table(table.clone()),
             (None, None) => return Ok(None),
         };
+
         // A bid is made of three rates, each with up to 100 % VAT.
         if prices.largest() > MAX_PRICE / 6 {
             return Err(CommunityError::about(
@@ -74,19 +82,25 @@ impl Auction {
                 "the prices are too large for an auction; check their units",
             ));
         }
+
         let curve = |rate: &Option<Rate<Price>>| {
             rate.as_ref()
                 .map(|rate| Curve::new(rate, |price| price.0, values))
                 .transpose()
         };
-        let tariffs = community.tariffs.iter();
-        let imbalance =
-            tariffs.map(|tariff| Ok([curve(&tariff.imbalance_buy)?, curve(&tariff.imbalance_sell)?]));
+        let mut imbalance = Vec::new();
+        for tariff in &community.tariffs {
+            imbalance.push(ImbalancePrices {
+                buy: curve(&tariff.imbalance_buy)?,
+                sell: curve(&tariff.imbalance_sell)?,
+            });
+        }
+
         Ok(Some(Self {
             mechanism,
             engine: auction::Auction::default(),
             book: Vec::new(),
-            imbalance: imbalance.collect::<Result<_, CommunityError>>()?,
+            imbalance,
             fills: vec![0; count],
             deviations: vec![0; count],
             roundings: vec![None; count],
@@ -95,18 +109,29 @@ impl Auction {
     }
 
     /// Returns the watt-hours of the auction's files, and a bound on its own prices.
-    pub(super) fn magnitude(&self) -> (i128, i64) {
-        let (energy, price) = match &self.mechanism {
+    pub(super) fn magnitude(&self) -> Magnitude {
+        let mut magnitude = match &self.mechanism {
             Mechanism::Orders(bidding, _) => bidding.magnitude(),
-            Mechanism::Table(table) => table.magnitude(),
+            Mechanism::Table(table) => {
+                let (energy_wh, largest_price) = table.magnitude();
+                Magnitude {
+                    energy_wh,
+                    largest_price,
+                }
+            }
         };
-        let curves = self.imbalance.iter().flatten().flatten();
-        (energy, curves.map(Curve::largest).fold(price, i64::max))
+
+        let curves = self
+            .imbalance
+            .iter()
+            .flat_map(|prices| prices.buy.iter().chain(&prices.sell));
+        magnitude.largest_price = curves.map(Curve::largest).fold(magnitude.largest_price, i64::max);
+        magnitude
     }
 
-    /// Returns the orders and the members' deviations in the quarter-hour that was cleared last.
-    pub(super) fn last_book(&self) -> (&[Order], &[i64]) {
-        (&self.book, &self.deviations)
+    /// Returns a member's deviation in the quarter-hour that was cleared last.
+    pub(super) fn deviation(&self, member: usize) -> i64 {
+        self.deviations[member]
     }
 
     /// Returns the epochs that must be traded before `epoch`, for the forecast to know them.
@@ -152,6 +177,7 @@ impl Auction {
                 self.clear_book(pricing, quarter.epoch, totals);
             }
             Mechanism::Table(table) => {
+                // The checksum is recorded for a mechanism that has just run, and compared for saved trades.
                 if table.file.is_none() || table.made_for.is_some() {
                     totals.auction.mechanism_inputs += saved_trades::checksum(quarter);
                 }
@@ -171,12 +197,14 @@ impl Auction {
 
     fn clear_book(&mut self, pricing: Pricing, epoch: u64, totals: &mut Totals) {
         if !self.excluded.is_empty() {
-            (self.book).retain(|order| !self.excluded.contains(&(order.member as usize)));
+            self.book
+                .retain(|order| !self.excluded.contains(&(order.member as usize)));
         }
         let clearing = self
             .engine
             .clear(&self.book, pricing, epoch)
             .expect("files and magnitudes are checked");
+
         for ((order, fill), payment) in self.book.iter().zip(clearing.fills).zip(clearing.payments) {
             let member = order.member as usize;
             let account = &mut totals.outcome.accounts[member];
@@ -191,31 +219,28 @@ impl Auction {
         totals.auction.record(&clearing);
     }
 
+    /// Sets what each member brings to sharing. With own orders, it first sets the deviation, which is the
+    /// part of a fill that the meter does not back (docs/guides/markets.md, "Forecasts and imbalance").
     fn leave_to_sharing(&mut self, quarter: &mut Quarter) {
         let has_own_orders = self.has_own_orders();
-        for (((member, fill), deviation), rounding) in quarter
-            .members
-            .iter_mut()
-            .zip(&self.fills)
-            .zip(&mut self.deviations)
-            .zip(&mut self.roundings)
-        {
+        let members = quarter.members.iter_mut().zip(&self.fills);
+        let errors = self.deviations.iter_mut().zip(&mut self.roundings);
+        for ((member, fill), (deviation, rounding)) in members.zip(errors) {
             let actual = member.open();
             if has_own_orders {
-                *deviation = within(*fill, actual) - fill;
-                if let Some(rounding) = rounding.take() {
-                    let exact = fill.saturating_mul(1_000).saturating_sub(rounding);
-                    let unbacked = exact - within(exact, actual.saturating_mul(1_000));
-                    if unbacked.saturating_abs() < METER_ROUNDING {
-                        *deviation = 0;
-                    }
+                *deviation = clamp_towards_zero(*fill, actual) - fill;
+                if let Some(rounding) = rounding.take()
+                    && is_backed_before_rounding(*fill, rounding, actual)
+                {
+                    *deviation = 0;
                 }
             }
+
             // Sharing gets what is both there and expected.
             let pooled = member.pool_need() - member.pool_offer();
-            let mut rest = within(pooled - fill, pooled);
+            let mut rest = clamp_towards_zero(pooled - fill, pooled);
             if *deviation != 0 {
-                rest = within(member.pooled(actual - *deviation) - fill, rest);
+                rest = clamp_towards_zero(member.pooled(actual - *deviation) - fill, rest);
             }
             member.after_auction = Some(rest);
         }
@@ -235,12 +260,18 @@ impl Auction {
                 member.sold -= fill.min(&0);
             }
         }
+
+        self.settle_imbalance(quarter, totals);
+    }
+
+    fn settle_imbalance(&self, quarter: &Quarter, totals: &mut Totals) {
         for (index, deviation) in self.deviations.iter().enumerate() {
             if *deviation == 0 {
                 continue;
             }
-            let (from_grid, to_grid) = quarter.members[index].grid();
-            let imbalance = within(*deviation, from_grid - to_grid);
+
+            let GridExchange { from_grid, to_grid } = quarter.members[index].grid();
+            let imbalance = clamp_towards_zero(*deviation, from_grid - to_grid);
             totals.auction.imbalance += imbalance.abs();
             if imbalance != 0 && self.has_own_orders() {
                 totals
@@ -248,20 +279,30 @@ impl Auction {
                     .first_unbacked
                     .get_or_insert((quarter.epoch, index));
             }
-            let prices = quarter.prices(index);
-            match &self.imbalance[quarter.table.tariff_of[index]] {
-                [Some(buy), _] if imbalance > 0 => {
-                    let price = quarter.gross(index).of(buy.at(quarter.epoch));
-                    totals.charge(index, cost(imbalance, price - prices.energy));
-                }
-                [_, Some(sell)] if imbalance < 0 => {
-                    totals.outcome.accounts[index].bill +=
-                        cost(imbalance, sell.at(quarter.epoch) - prices.sell);
-                }
-                _ => {}
+
+            // The supplier's stage bills this energy at the usual prices, so only the difference is due here.
+            let usual = quarter.prices(index);
+            let special = &self.imbalance[quarter.table.tariff_of[index]];
+            if imbalance > 0
+                && let Some(buy) = &special.buy
+            {
+                let price = quarter.gross(index).of(buy.at(quarter.epoch));
+                totals.charge(index, cost(imbalance, price - usual.energy));
+            } else if imbalance < 0
+                && let Some(sell) = &special.sell
+            {
+                totals.outcome.accounts[index].bill += cost(imbalance, sell.at(quarter.epoch) - usual.sell);
             }
         }
     }
+}
+
+/// Whether rounding alone explains the part of a fill beyond the metered need or surplus. `rounding` is the
+/// milliwatt-hours that it added to the fill.
+fn is_backed_before_rounding(fill_wh: i64, rounding: i64, actual_wh: i64) -> bool {
+    let exact = fill_wh.saturating_mul(1_000).saturating_sub(rounding);
+    let unbacked = exact - clamp_towards_zero(exact, actual_wh.saturating_mul(1_000));
+    unbacked.saturating_abs() < METER_ROUNDING
 }
 
 /// Books the payments and fees of a quarter-hour's trades, and adds their energy to `fills` and `roundings`.
@@ -278,12 +319,14 @@ fn pay_trades(
         let value = cost(trade.energy, trade.price);
         totals.outcome.accounts[trade.buyer].pay(value);
         totals.outcome.accounts[trade.seller].receive(value);
+
         fills[trade.buyer] += trade.energy;
         fills[trade.seller] -= trade.energy;
         if let Some(rounding) = trade.rounding {
             *roundings[trade.buyer].get_or_insert(0) += i64::from(rounding);
             *roundings[trade.seller].get_or_insert(0) -= i64::from(rounding);
         }
+
         if let Some(fee) = trade.fee {
             quarter.members[trade.buyer].fee_paid += trade.energy;
             totals.charge(
@@ -291,6 +334,7 @@ fn pay_trades(
                 cost(trade.energy, quarter.gross(trade.buyer).of(fee)),
             );
         }
+
         volume += trade.energy;
         paid += value;
     }

@@ -7,7 +7,7 @@ use crate::input::community::period::Period;
 use crate::input::community::{Delivery, Model, SharingKey};
 use crate::input::quantity::WHOLE;
 use crate::trade::agreements::Limit;
-use crate::trade::quarter::up_to;
+use crate::trade::quarter::prorate;
 
 /// An agreement that can deliver energy to or from the owner of such a battery.
 #[derive(PartialEq, Eq)]
@@ -235,7 +235,7 @@ impl Access {
 
     /// Returns the part of a net load that enters sharing or a market on a day.
     pub(super) fn pooled_part(&self, net: i64, date: Date) -> i64 {
-        up_to(net, self.pooled_on(net, date), WHOLE)
+        prorate(net, self.pooled_on(net, date), WHOLE)
     }
 
     /// Returns the part of the member's net load that counts for the joint plan. `production` gives any member's in that quarter-hour.
@@ -250,6 +250,6 @@ impl Access {
         let links = self.links(date).filter(|link| link.is_purchase == (net > 0));
         let limits = links.map(|link| link.limit.energy(|| production(link.seller)));
         let agreed = limits.fold(0, |sum, limit| (sum + limit).min(net.abs()));
-        net.signum() * (agreed + up_to(net.abs() - agreed, pooled, WHOLE))
+        net.signum() * (agreed + prorate(net.abs() - agreed, pooled, WHOLE))
     }
 }

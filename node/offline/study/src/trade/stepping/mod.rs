@@ -26,7 +26,7 @@ use crate::{Community, CommunityError, Error};
 pub use ranges::ObservationRanges;
 
 /// The largest order in watt-hours, and its largest price: the limits of a bid file.
-const LARGEST: u64 = 1_000_000_000_000;
+const MAX_ORDER_AMOUNT: u64 = 1_000_000_000_000;
 
 /// A member who acts.
 #[derive(Clone, Debug)]
@@ -38,6 +38,24 @@ pub struct Agent {
     /// The largest need or surplus in any quarter-hour, before batteries, in watt-hours.
     pub largest_net: i64,
     member: usize,
+}
+
+impl Agent {
+    fn new(member: usize, batteries: &[Operated], community: &Model, values: &MeterValues) -> Self {
+        let blocks = batteries
+            .iter()
+            .map(|battery| &community.batteries[battery.block]);
+        let scale = community.member[member].terms.scale_production;
+        let net = |(used, made): (u32, u32)| (i64::from(used) - scale.of(made.into())).abs();
+        Self {
+            name: community.member[member].name.clone(),
+            batteries: blocks
+                .map(|block| (block.name.clone(), block.power / 4))
+                .collect(),
+            largest_net: values.of_member(member).map(net).max().unwrap_or(0),
+            member,
+        }
+    }
 }
 
 /// What an agent does in a quarter-hour.
@@ -95,9 +113,65 @@ struct Run {
     totals: Totals,
     /// By member.
     bills: Vec<i64>,
+    /// All members' orders so far, each with its epoch.
     orders: Vec<(u64, Order)>,
+    /// Grows with every action, so that no sum can overflow.
     bound: Bound,
     dispatcher: Dispatcher,
+}
+
+impl Run {
+    /// Takes the batteries through the next quarter-hour, and returns what each charged, by agent. `wanted`
+    /// is given a member and the index of one of its batteries.
+    fn operate_batteries(
+        &mut self,
+        row: &[(u32, u32)],
+        wanted: impl Fn(usize, usize) -> Option<i64>,
+    ) -> Vec<Vec<i64>> {
+        let plan = Arc::make_mut(&mut self.market.batteries);
+        plan.dispatch(&mut self.dispatcher, self.epoch, row, wanted);
+
+        let mut charged = Vec::with_capacity(self.batteries.len());
+        for batteries in &mut self.batteries {
+            let mut own = Vec::with_capacity(batteries.len());
+            for battery in batteries {
+                own.push(plan.keep_to(battery));
+            }
+            charged.push(own);
+        }
+        charged
+    }
+
+    /// Trades the next quarter-hour with the agents' orders, and returns each member's account of it.
+    fn trade(&mut self, row: &[(u32, u32)], orders: Vec<Order>) -> Vec<Account> {
+        let epoch = self.epoch;
+        if let Some(auction) = &mut self.market.auction {
+            auction.submit(orders);
+        }
+        self.market.step(epoch, row);
+        if let Some(auction) = &self.market.auction {
+            self.orders
+                .extend(auction.book().iter().map(|order| (epoch, *order)));
+        }
+
+        let totals = self.market.take();
+        let mut accounts = totals.outcome.accounts.clone();
+        self.totals.add(totals);
+        self.epoch += 1;
+
+        // The payments of `bill-sharing-period` depend on the whole period, so the last quarter-hour gets
+        // them.
+        if self.epoch == self.window.end {
+            let (outcome, _) = self.totals.clone().finish(self.market.prices());
+            for ((account, total), before) in accounts.iter_mut().zip(outcome.accounts).zip(&self.bills) {
+                account.bill = total.bill - before;
+            }
+        }
+        for (bill, account) in self.bills.iter_mut().zip(&accounts) {
+            *bill += account.bill;
+        }
+        accounts
+    }
 }
 
 /// A community's market under the control of agents. The other members act as the community file says.
@@ -109,6 +183,7 @@ pub struct SteppedMarket {
     agents: Vec<Agent>,
     /// By member: its index among the agents.
     agent_of: Vec<Option<usize>>,
+    /// The run before its first step, to which a reset returns.
     start: Run,
     run: Run,
 }
@@ -121,29 +196,21 @@ impl SteppedMarket {
     ) -> Result<Self, CommunityError> {
         let members = setup::choose(&community, names)?;
         setup::check(&community, values.epochs().count())?;
+
         let inputs = Inputs::new(&community, &values)?;
         let mut market = inputs.market(&community)?;
         let mut agents = Vec::new();
         let mut batteries = Vec::new();
         for &member in &members {
             let own = market.batteries.operate(&community, &inputs.timeline, member)?;
-            let blocks = own.iter().map(|battery| &community.batteries[battery.block]);
-            let scale = community.member[member].terms.scale_production;
-            let net = |(used, made): (u32, u32)| (i64::from(used) - scale.of(made.into())).abs();
-            agents.push(Agent {
-                name: community.member[member].name.clone(),
-                batteries: blocks
-                    .map(|block| (block.name.clone(), block.power / 4))
-                    .collect(),
-                largest_net: values.of_member(member).map(net).max().unwrap_or(0),
-                member,
-            });
+            agents.push(Agent::new(member, &own, &community, &values));
             batteries.push(own);
         }
         if let Some(auction) = &mut market.auction {
             auction.admit_agents(&members);
         }
-        let energy = inputs.energy + market.batteries.throughput();
+
+        let energy = inputs.metered_wh + market.batteries.throughput();
         let start = Run {
             bound: Bound::of(&community, &values, market.prices(), energy)?,
             dispatcher: Dispatcher::new(&market.batteries, &community, &inputs.timeline)?,
@@ -155,6 +222,7 @@ impl SteppedMarket {
             bills: vec![0; community.member.len()],
             orders: Vec::new(),
         };
+
         let mut agent_of = vec![None; community.member.len()];
         for (agent, member) in members.into_iter().enumerate() {
             agent_of[member] = Some(agent);
@@ -216,12 +284,11 @@ impl SteppedMarket {
             let message = format!("an episode must lie within the meter values, {from} to {until}");
             return Err(CommunityError::new(message).into());
         }
+
         self.reset();
+        let skipped_steps = (window.start - self.values.first) as usize;
         for battery in self.run.batteries.iter_mut().flatten() {
-            self.start
-                .market
-                .batteries
-                .skip(battery, (window.start - self.values.first) as usize);
+            self.start.market.batteries.skip(battery, skipped_steps);
         }
         self.run.epoch = window.start;
         self.run.window = window;
@@ -234,12 +301,14 @@ impl SteppedMarket {
         if self.run.epoch == self.values.end {
             return vec![[0; 2]; self.agents.len()];
         }
+
         let row = self.row(self.run.epoch);
         let run = &mut self.run;
         let plan = Arc::make_mut(&mut run.market.batteries);
         let idle = |member: usize, _| self.agent_of[member].map(|_| 0);
         // The step itself is still to come, so the dispatcher must not advance.
         plan.dispatch(&mut run.dispatcher.clone(), run.epoch, &row, idle);
+
         let members = run.market.preview(run.epoch, &row);
         self.agents
             .iter()
@@ -281,13 +350,15 @@ impl SteppedMarket {
         let epoch = self.run.epoch.min(self.values.end - 1);
         let table = self.run.market.prices();
         let row = self.row(epoch);
-        let (auction_volume, auction_price) = self.run.totals.auction.last();
+        let (_, quarter_of_day) = table.timeline.moment(epoch);
+        let auctions = &self.run.totals.auction;
+
         let observe = |(agent, batteries): (&Agent, &Vec<Operated>)| {
             let (used, made) = row[agent.member];
             let prices = table.of_member(agent.member, epoch);
             let operations = batteries.iter().map(|battery| &battery.operation);
             Observation {
-                quarter_of_day: table.timeline.moment(epoch).1,
+                quarter_of_day,
                 weekday: table.timeline.day(epoch).date.weekday().to_monday_zero_offset(),
                 used: used.into(),
                 made: self.community.member[agent.member]
@@ -296,8 +367,8 @@ impl SteppedMarket {
                     .of(made.into()),
                 buy: prices.buy,
                 sell: prices.sell,
-                auction_volume,
-                auction_price,
+                auction_volume: auctions.last_volume(),
+                auction_price: auctions.last_price(),
                 batteries: operations
                     .map(|battery| (battery.state(), battery.is_plugged()))
                     .collect(),
@@ -309,41 +380,13 @@ impl SteppedMarket {
     /// Trades the next quarter-hour with an action for each agent. After an error, nothing has changed.
     pub fn step(&mut self, actions: &[Action]) -> Result<Vec<Settlement>, Error> {
         self.run.bound = self.check_actions(actions)?;
-        let epoch = self.run.epoch;
         let orders = self.orders(actions);
-        let row = self.row(epoch);
-        let run = &mut self.run;
-        let plan = Arc::make_mut(&mut run.market.batteries);
+        let row = self.row(self.run.epoch);
+
         let wanted = |member: usize, battery: usize| Some(actions[self.agent_of[member]?].batteries[battery]);
-        plan.dispatch(&mut run.dispatcher, epoch, &row, wanted);
-        let operate = |batteries: &mut Vec<Operated>| {
-            batteries
-                .iter_mut()
-                .map(|battery| plan.keep_to(battery))
-                .collect()
-        };
-        let charged: Vec<Vec<i64>> = run.batteries.iter_mut().map(operate).collect();
-        if let Some(auction) = &mut run.market.auction {
-            auction.submit(orders);
-        }
-        run.market.step(epoch, &row);
-        if let Some(auction) = &run.market.auction {
-            run.orders
-                .extend(auction.book().iter().map(|order| (epoch, *order)));
-        }
-        let totals = run.market.take();
-        let mut accounts = totals.outcome.accounts.clone();
-        run.totals.add(totals);
-        run.epoch += 1;
-        if run.epoch == run.window.end {
-            let (outcome, _) = run.totals.clone().finish(run.market.prices());
-            for ((account, total), before) in accounts.iter_mut().zip(outcome.accounts).zip(&run.bills) {
-                account.bill = total.bill - before;
-            }
-        }
-        for (bill, account) in run.bills.iter_mut().zip(&accounts) {
-            *bill += account.bill;
-        }
+        let charged = self.run.operate_batteries(&row, wanted);
+        let accounts = self.run.trade(&row, orders);
+
         let settle = |(agent, batteries): (&Agent, Vec<i64>)| Settlement {
             account: accounts[agent.member].clone(),
             batteries,
@@ -362,6 +405,7 @@ impl SteppedMarket {
             let message = format!("expected an action for each of the {} agents", self.agents.len());
             return Err(CommunityError::new(message));
         }
+
         let mut bound = self.run.bound;
         for (agent, action) in self.agents.iter().zip(actions) {
             let invalid =
@@ -372,11 +416,12 @@ impl SteppedMarket {
             if action.order != 0 && self.run.market.auction.is_none() {
                 return Err(invalid("an order needs a [market]"));
             }
-            if action.order.unsigned_abs().max(action.price.unsigned_abs()) > LARGEST {
+            if action.order.unsigned_abs().max(action.price.unsigned_abs()) > MAX_ORDER_AMOUNT {
                 return Err(invalid(
                     "an order takes at most 1 TWh, at a price of at most a million per kWh",
                 ));
             }
+
             let power: i64 = agent.batteries.iter().map(|(_, power)| power).sum();
             bound = bound.with(power + action.order.abs(), action.price.abs());
             if !bound.fits() {

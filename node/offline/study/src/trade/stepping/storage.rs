@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::CommunityError;
 use crate::input::community::Model;
-
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::cost;
 use crate::trade::Market;
+use crate::trade::batteries::Plan;
 use crate::trade::batteries::dispatch::Dispatcher;
 use crate::trade::batteries::operated::Operated;
 use crate::trade::observation::{Energy, observe_market};
@@ -61,17 +61,18 @@ impl Storage {
     pub(crate) fn new(mut market: Market, community: &Model, epoch: u64) -> Result<Self, CommunityError> {
         market.auction = None;
         let timeline = &market.prices().timeline;
+
         let mut batteries = Vec::new();
         for member in 0..community.member.len() {
-            let mut own = Vec::new();
-            for mut battery in market.batteries.operate(community, timeline, member)? {
+            let mut own = market.batteries.operate(community, timeline, member)?;
+            for battery in &mut own {
                 market
                     .batteries
-                    .skip(&mut battery, (epoch - timeline.epochs.start) as usize);
-                own.push(battery);
+                    .skip(battery, (epoch - timeline.epochs.start) as usize);
             }
             batteries.push(own);
         }
+
         Ok(Self {
             dispatcher: Dispatcher::new(&market.batteries, community, timeline)?,
             market,
@@ -85,8 +86,10 @@ impl Storage {
     pub(crate) fn states(&self, member: usize) -> Vec<BatteryState> {
         let state = |battery: &Operated| {
             let operation = &battery.operation;
-            let [least, most] = [i64::MIN, i64::MAX].map(|wanted| i64::from(operation.clone().apply(wanted)));
-            (operation.state(), least, most, operation.is_plugged())
+            // A battery clips what it is asked for, so asking a copy for the extremes gives its limits.
+            let [min_wh, max_wh] =
+                [i64::MIN, i64::MAX].map(|wanted| i64::from(operation.clone().apply(wanted)));
+            (operation.state(), min_wh, max_wh, operation.is_plugged())
         };
         self.batteries[member].iter().map(state).collect()
     }
@@ -100,6 +103,7 @@ impl Storage {
         for (member, batteries) in self.batteries.iter().enumerate() {
             self.is_overridden |= (0..batteries.len()).any(|index| decision(member, index).is_some());
         }
+
         // One decision can change what every battery does from then on.
         if self.is_overridden {
             let mut row = Vec::new();
@@ -112,23 +116,15 @@ impl Storage {
             );
         }
         self.epoch += 1;
+
         let mut steps = vec![Vec::new(); self.batteries.len()];
         for (member, batteries) in self.batteries.iter_mut().enumerate() {
             for (index, battery) in batteries.iter_mut().enumerate() {
-                let wanted_wh = decision(member, index);
-                let planned = self.market.batteries.planned(battery);
-                let is_changed = |wanted: i64| {
-                    planned != wanted && planned != i64::from(battery.operation.clone().apply(wanted))
-                };
-                let clipped =
-                    wanted_wh.is_some_and(|wanted| !battery.operation.allows(wanted) || is_changed(wanted));
-                let charged_wh = self.market.batteries.keep_to(battery);
-                steps[member].push(BatteryStep {
-                    wanted_wh,
-                    charged_wh,
-                    stored_wh: battery.operation.state(),
-                    clipped,
-                });
+                steps[member].push(take_step(
+                    battery,
+                    &self.market.batteries,
+                    decision(member, index),
+                ));
             }
         }
         steps
@@ -154,6 +150,7 @@ impl Storage {
         if self.has_met(&other) {
             return StoredValue::default();
         }
+
         let mut own = Self {
             batteries: self.batteries.clone(),
             is_overridden: true,
@@ -163,10 +160,12 @@ impl Storage {
         for battery in self.batteries.iter().flatten() {
             Arc::make_mut(&mut own.market.batteries).adopt(battery);
         }
+
         while own.epoch < values.end && !own.has_met(&other) {
             own.step(values, |_, _| None);
             other.step(values, |_, _| None);
         }
+
         let bill = |storage: &mut Self| {
             storage
                 .market
@@ -179,12 +178,11 @@ impl Storage {
             unspent_wh: 0,
             extra_unserved_wh: own.unserved_since(self.epoch) - other.unserved_since(self.epoch),
         };
-        for ((member, own), (_, others)) in own.charges().zip(other.charges()) {
-            stored.value += cost(
-                own - others,
-                self.market.prices().of_member(member, values.end - 1).sell,
-            );
-            stored.unspent_wh += (own - others).abs();
+
+        for ((member, own_wh), (_, other_wh)) in own.charges().zip(other.charges()) {
+            let last_prices = self.market.prices().of_member(member, values.end - 1);
+            stored.value += cost(own_wh - other_wh, last_prices.sell);
+            stored.unspent_wh += (own_wh - other_wh).abs();
         }
         stored
     }
@@ -201,8 +199,11 @@ impl Storage {
 
     /// Returns all members' unserved watt-hours since an epoch.
     pub(crate) fn unserved_since(&self, first: u64) -> i64 {
-        let of = |epoch: u64| (0..self.batteries.len()).map(move |member| self.cut(epoch, member)[0]);
-        (first..self.epoch).flat_map(of).sum()
+        let cuts = |epoch: u64| (0..self.batteries.len()).map(move |member| self.cut(epoch, member));
+        (first..self.epoch)
+            .flat_map(cuts)
+            .map(|[unserved, _]| unserved)
+            .sum()
     }
 
     /// Whether any battery may have left its planned schedule.
@@ -213,5 +214,22 @@ impl Storage {
     /// Returns the meter values and the agreements' deliveries of epochs that are over.
     pub(crate) fn energy(&self, community: &Model, values: &MeterValues, epochs: Range<u64>) -> Vec<Energy> {
         observe_market(self.market.clone(), community, values, epochs).energy
+    }
+}
+
+/// Takes a battery's next step as the plan has it, and compares that with an agent's decision.
+fn take_step(battery: &mut Operated, plan: &Plan, wanted_wh: Option<i64>) -> BatteryStep {
+    // The battery's own rounding of a decision does not count as a change.
+    let planned = plan.planned(battery);
+    let is_changed =
+        |wanted: i64| planned != wanted && planned != i64::from(battery.operation.clone().apply(wanted));
+    let clipped = wanted_wh.is_some_and(|wanted| !battery.operation.allows(wanted) || is_changed(wanted));
+
+    let charged_wh = plan.keep_to(battery);
+    BatteryStep {
+        wanted_wh,
+        charged_wh,
+        stored_wh: battery.operation.state(),
+        clipped,
     }
 }

@@ -5,7 +5,7 @@
 
 use super::contracts::{Contract, Kind};
 use crate::input::timeline::Timeline;
-use crate::trade::quarter::up_to;
+use crate::trade::quarter::prorate;
 
 /// An agreement's watt-hours, by step.
 pub(super) struct Deal<'a> {
@@ -211,7 +211,7 @@ impl<'a> Claims<'a> {
             }
             for seller in &sellers {
                 let seller = &mut self.parties[*seller];
-                let part = up_to(*need, seller.surplus(step), total);
+                let part = prorate(*need, seller.surplus(step), total);
                 seller.claimed[step] += part;
                 seller.promised[step] += part;
             }
