@@ -4,96 +4,25 @@
 
 use std::sync::Arc;
 
-use market::battery::Battery;
 use meters::Clock;
 
-use super::cuts::{Cuts, split};
+use super::cuts::{Cuts, curtailed_wh, unserved_wh};
+use super::kind::{Kind, Step, Wish};
 use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
 use crate::details::Details;
 use crate::input::community::Model;
-use crate::input::community::battery::{BatteryBlock, Control};
 use crate::input::community::lines::Tree;
 use crate::input::limits;
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::Factor;
 use crate::input::tariff::cost;
 use crate::input::timeline::Timeline;
-use crate::trade::lines::{self, Solver};
+use crate::trade::lines::{self, ChargeRange, Solver};
 use crate::trade::quarter::Quarter;
 
 /// Quarter-hours that a study dispatches at once.
-const BLOCK: usize = 32;
-
-/// What a battery wishes for if no agent decides.
-enum Wish {
-    /// `own-use`, as this battery would do it. A car's also aims at the charge that it should end the study with.
-    Balance(Battery),
-    FullPower,
-    /// A flexible load under `on-arrival`. It refills its store like a car, but the lines can no more shift its demand than any load.
-    AsMetered,
-    /// A given schedule.
-    Schedule,
-    /// A planned schedule, and whatever charge the lines have cost it.
-    Planned,
-}
-
-/// The batteries of a `[[battery]]` block, or one member's flexible load.
-struct Kind {
-    battery: Battery,
-    initial: i64,
-    wish: Wish,
-    is_shared: bool,
-    /// Whether it is a car or a flexible load.
-    has_demand: bool,
-}
-
-impl Kind {
-    /// `battery` builds the model, with or without the charge that it should end the study with.
-    fn new(
-        block: &BatteryBlock,
-        battery: impl Fn(bool) -> Result<Battery, CommunityError>,
-    ) -> Result<Self, CommunityError> {
-        Ok(Self {
-            // The charge at the end of the study is only a wish: no trip needs it, so it is never unserved.
-            battery: battery(false)?,
-            initial: block.initial_charge(),
-            wish: match block.control {
-                Control::OwnUse => Wish::Balance(battery(true)?),
-                Control::OnArrival if block.serves.is_some() => Wish::AsMetered,
-                Control::OnArrival => Wish::FullPower,
-                Control::Schedule(_) => Wish::Schedule,
-                Control::OwnBill | Control::Community => Wish::Planned,
-            },
-            is_shared: block.shared,
-            has_demand: !block.is_stationary(),
-        })
-    }
-
-    /// Returns the energy and the state afterwards for a step of a schedule, which is taken exactly if possible.
-    fn follow(&self, step: usize, state: i64, planned: i64) -> (i64, i64) {
-        let (rounded, after) = self.battery.step_from(step, state, planned);
-        let is_exact = rounded != planned && self.battery.allows(step, state, planned);
-        (if is_exact { planned } else { rounded }, after)
-    }
-
-    /// Like [`Self::follow`], but a battery that is behind its `target` aims at that. The target takes the step too.
-    fn make_up(&self, step: usize, state: i64, planned: i64, target: &mut i64) -> (i64, i64) {
-        let (energy, after) = self.follow(step, state, planned);
-        *target = if *target == state {
-            after
-        } else {
-            self.battery.step_from(step, *target, planned).1
-        };
-        if after >= *target {
-            return (energy, after);
-        }
-        // A plan discharges while energy is dear, so only a demand of its own justifies buying then.
-        let may_charge = planned >= 0 || self.has_demand;
-        self.battery
-            .towards(step, state, if may_charge { *target } else { state.min(*target) })
-    }
-}
+const BLOCK_EPOCHS: usize = 32;
 
 /// What is the same in every step.
 struct Setup {
@@ -108,8 +37,32 @@ struct Setup {
     scales: Vec<Factor>,
     /// The units, with each member's in the order of the file.
     order: Vec<usize>,
-    /// By unit: its index in `order`, and among its member's batteries.
-    places: Vec<(usize, usize)>,
+    /// By unit.
+    places: Vec<Place>,
+}
+
+/// A unit's indexes in the order of the file.
+#[derive(Clone, Copy, Default)]
+struct Place {
+    /// In the setup's `order`, and so among the solver's batteries.
+    in_order: usize,
+    /// Among its member's batteries, which is how agents refer to it.
+    of_member: usize,
+}
+
+/// The step that a unit wishes to take from its charge.
+#[derive(Clone, Copy)]
+struct Wished {
+    stored_before_wh: i64,
+    step: Step,
+}
+
+/// A unit's [`Step`] in the dispatcher's table. A capacity is at most 1000 MWh and a power 4000 MW, so both
+/// fit.
+#[derive(Clone, Copy, Default)]
+struct Entry {
+    energy_wh: i32,
+    stored_wh: i32,
 }
 
 /// What a plan within lines has besides its schedules.
@@ -128,14 +81,15 @@ pub(in crate::trade) struct Dispatcher {
     /// See [`Self::targets`]. Empty before the first step.
     targets: Vec<i64>,
     solver: Solver,
+    /// By member: use minus production, before batteries.
     loads: Vec<i64>,
     /// In the setup's `order`.
     batteries: Vec<lines::Battery>,
-    /// By unit: the state before the step, the wish, and the state that the wish leads to.
-    steps: Vec<[i64; 3]>,
-    /// By step of the latest call, and unit: the energy, and the state afterwards. The first row has the states before the call.
+    /// By unit.
+    wishes: Vec<Wished>,
+    /// By step of the latest call, and unit. The first row has the states before the call.
     /// Going through every unit's own schedule in every step would miss the cache each time.
-    table: Vec<[i32; 2]>,
+    table: Vec<Entry>,
     /// By step of the latest call, and line.
     flows: Vec<i64>,
 }
@@ -150,8 +104,8 @@ impl Setup {
         let clock = Clock::of(community.time_zone.as_deref());
         let mut kinds = Vec::new();
         for block in &community.batteries {
-            kinds.push(Kind::new(block, |ends_charged| {
-                trips::battery(block, ends_charged, timeline, &clock)
+            kinds.push(Kind::new(block, |end_charge| {
+                trips::battery(block, end_charge, timeline, &clock)
             })?);
         }
 
@@ -164,18 +118,22 @@ impl Setup {
             };
             let block = &community.batteries[unit.block];
             kind_of.push(kinds.len());
-            kinds.push(Kind::new(block, |ends_full| {
-                loads::store(block, demand, ends_full)
+            kinds.push(Kind::new(block, |end_charge| {
+                loads::store(block, demand, end_charge)
             })?);
         }
 
         let mut order = Vec::from_iter(0..units.len());
-        let mut places = vec![(0, 0); units.len()];
+        let mut places = vec![Place::default(); units.len()];
         order.sort_by_key(|unit| (units[*unit].member, units[*unit].block));
         for (place, &unit) in order.iter().enumerate() {
             let first = units.partition_point(|other| other.member < units[unit].member);
-            places[unit] = (place, place - first);
+            places[unit] = Place {
+                in_order: place,
+                of_member: place - first,
+            };
         }
+
         Ok(Self {
             scales: community
                 .member_terms()
@@ -188,6 +146,10 @@ impl Setup {
             order,
             places,
         })
+    }
+
+    fn kind(&self, unit: usize) -> &Kind {
+        &self.kinds[self.kind_of[unit]]
     }
 }
 
@@ -211,7 +173,7 @@ impl Dispatcher {
             solver: Solver::default(),
             loads: Vec::new(),
             batteries: Vec::new(),
-            steps: Vec::new(),
+            wishes: Vec::new(),
             table: Vec::new(),
             flows: Vec::new(),
         }
@@ -223,6 +185,7 @@ impl Dispatcher {
         if !self.targets.is_empty() {
             return self.targets.clone();
         }
+
         let Setup { unlimited, kinds, .. } = &*self.setup;
         let target = |unit: &Unit| match (&kinds[unit.block].wish, unlimited.step(epoch).checked_sub(1)) {
             (Wish::Planned, Some(last)) => unit.states[last].into(),
@@ -237,33 +200,39 @@ impl Dispatcher {
         self.targets = other.targets(epoch);
     }
 
-    /// Finds the loads and what the batteries wish for. `before` and `now` are rows of the table, and `now` has the planned energy.
+    /// Sets the loads from a row of meter values.
+    fn read_loads(&mut self, setup: &Setup, row: &[(u32, u32)]) {
+        let load =
+            |((used, made), scale): (&(u32, u32), &Factor)| i64::from(*used) - scale.of(i64::from(*made));
+        self.loads.clear();
+        self.loads.extend(row.iter().zip(&setup.scales).map(load));
+    }
+
+    /// Finds what the batteries wish for. `previous` and `current` are rows of the table, and `current` has
+    /// the planned energy.
     fn collect_wishes(
         &mut self,
         setup: &Setup,
         step: usize,
-        row: &[(u32, u32)],
-        before: &[[i32; 2]],
-        now: &[[i32; 2]],
+        previous: &[Entry],
+        current: &[Entry],
         decision: impl Fn(usize, usize) -> Option<i64>,
     ) {
         let Self {
             loads,
-            steps,
+            wishes,
             targets,
             ..
         } = self;
-        let load =
-            |((used, made), scale): (&(u32, u32), &Factor)| i64::from(*used) - scale.of(i64::from(*made));
-        loads.clear();
-        loads.extend(row.iter().zip(&setup.scales).map(load));
-        steps.clear();
-        let mut owner = usize::MAX;
+        wishes.clear();
+
+        let mut owner = None;
         let mut net = 0;
         let units = &setup.unlimited.units;
         for (index, unit) in units.iter().enumerate() {
             // As in planning, each battery sees its owner's load with the batteries before it, and the later flexible loads as metered.
-            if std::mem::replace(&mut owner, unit.member) != unit.member {
+            if owner != Some(unit.member) {
+                owner = Some(unit.member);
                 let own = units[index..]
                     .iter()
                     .take_while(|other| other.member == unit.member);
@@ -271,70 +240,87 @@ impl Dispatcher {
             }
             net -= unit.demand(step);
 
-            let kind = &setup.kinds[setup.kind_of[index]];
-            let state = before[index][1].into();
-            let planned = now[index][0].into();
-            let (wish, after) = match (decision(unit.member, setup.places[index].1), &kind.wish) {
+            let kind = setup.kind(index);
+            let state = previous[index].stored_wh.into();
+            let planned = current[index].energy_wh.into();
+            let wish = match (decision(unit.member, setup.places[index].of_member), &kind.wish) {
                 (Some(wanted), Wish::Planned) => {
-                    (_, targets[index]) = kind.battery.step_from(step, targets[index], wanted);
-                    kind.battery.step_from(step, state, wanted)
+                    // The target follows an agent's decision, so that the battery does not undo it later.
+                    targets[index] = Step::nearest(&kind.battery, step, targets[index], wanted).stored_wh;
+                    Step::nearest(&kind.battery, step, state, wanted)
                 }
-                (Some(wanted), _) => kind.battery.step_from(step, state, wanted),
-                (None, Wish::Balance(battery)) => battery.step_from(step, state, -net),
-                (None, Wish::FullPower | Wish::AsMetered) => kind.battery.step_from(step, state, i64::MAX),
+                (Some(wanted), _) => Step::nearest(&kind.battery, step, state, wanted),
+                (None, Wish::Balance(battery)) => Step::nearest(battery, step, state, -net),
+                (None, Wish::FullPower | Wish::AsMetered) => {
+                    Step::nearest(&kind.battery, step, state, i64::MAX)
+                }
                 (None, Wish::Schedule) => kind.follow(step, state, planned),
                 (None, Wish::Planned) => kind.make_up(step, state, planned, &mut targets[index]),
             };
-            net += wish;
-            steps.push([state, wish, after]);
+            net += wish.energy_wh;
+            wishes.push(Wished {
+                stored_before_wh: state,
+                step: wish,
+            });
         }
     }
 
-    /// Keeps the wishes within the lines' limits, and enters the results in the table's row `now`.
+    /// Keeps the wishes within the lines' limits, and enters the results in the table's `current` row.
     fn apply_limits(
         &mut self,
         setup: &Setup,
         step: usize,
         epoch: u64,
-        now: &mut [[i32; 2]],
+        current: &mut [Entry],
         decision: impl Fn(usize, usize) -> Option<i64>,
     ) {
         let Self {
             solver,
             loads,
             batteries,
-            steps,
+            wishes,
             flows,
             ..
         } = self;
-        let kind = |unit: usize| &setup.kinds[setup.kind_of[unit]];
         batteries.clear();
         batteries.extend(setup.order.iter().map(|&unit| lines::Battery {
             member: setup.unlimited.units[unit].member,
-            is_shared: kind(unit).is_shared,
-            energy: steps[unit][1],
+            is_shared: setup.kind(unit).is_shared,
+            energy: wishes[unit].step.energy_wh,
         }));
+
         if let Some(tree) = &setup.tree {
             solver.step(tree, epoch, loads, batteries, |place| {
                 let unit = setup.order[place];
-                let Kind { battery, wish, .. } = kind(unit);
+                let Kind { battery, wish, .. } = setup.kind(unit);
                 let is_decided =
-                    || decision(setup.unlimited.units[unit].member, setup.places[unit].1).is_some();
-                let least = match wish {
+                    || decision(setup.unlimited.units[unit].member, setup.places[unit].of_member).is_some();
+                let lowest = match wish {
                     Wish::AsMetered if !is_decided() => battery.demand(step),
                     _ => i64::MIN,
                 };
-                [least, i64::MAX].map(|wanted| battery.step_from(step, steps[unit][0], wanted).0)
+
+                let state = wishes[unit].stored_before_wh;
+                ChargeRange {
+                    min_wh: Step::nearest(battery, step, state, lowest).energy_wh,
+                    max_wh: Step::nearest(battery, step, state, i64::MAX).energy_wh,
+                }
             });
         }
-        for (index, (result, &[state, wish, mut after])) in now.iter_mut().zip(&*steps).enumerate() {
-            let energy = batteries[setup.places[index].0].energy;
-            if energy != wish {
+
+        for (index, (entry, wished)) in current.iter_mut().zip(&*wishes).enumerate() {
+            let energy_wh = batteries[setup.places[index].in_order].energy;
+            let stored_wh = if energy_wh == wished.step.energy_wh {
+                wished.step.stored_wh
+            } else {
                 // The battery takes exactly this energy. Rounding it would lead to the same state, but overload the line.
-                (_, after) = kind(index).battery.step_from(step, state, energy);
-            }
-            // The largest power and capacity fit.
-            *result = [energy as i32, after as i32];
+                let battery = &setup.kind(index).battery;
+                Step::nearest(battery, step, wished.stored_before_wh, energy_wh).stored_wh
+            };
+            *entry = Entry {
+                energy_wh: energy_wh as i32,
+                stored_wh: stored_wh as i32,
+            };
         }
         flows.extend_from_slice(&solver.flows);
     }
@@ -352,6 +338,7 @@ impl Plan {
         let steps = values.epochs().count();
         let members = community.member.len();
         limits::check_line_rows(tree.lines.len(), &values.epochs())?;
+
         let mut flows = Vec::with_capacity(steps * tree.lines.len());
         let blank = |unit: &Unit| Unit {
             block: unit.block,
@@ -382,10 +369,11 @@ impl Plan {
                 flows: Arc::default(),
             }),
         };
+
         let mut dispatcher = Dispatcher::with_setup(setup);
         let mut block = Vec::new();
-        for first in values.epochs().step_by(BLOCK) {
-            values.block(first, (first..values.end).take(BLOCK).count(), &mut block);
+        for first in values.epochs().step_by(BLOCK_EPOCHS) {
+            values.block(first, (first..values.end).take(BLOCK_EPOCHS).count(), &mut block);
             plan.dispatch(&mut dispatcher, first, &block, |_, _| None);
             flows.extend_from_slice(&dispatcher.flows);
         }
@@ -422,28 +410,34 @@ impl Plan {
         dispatcher.targets = dispatcher.targets(first);
         let rows = rows.chunks(setup.scales.len());
         let steps = start..start + rows.len();
+
+        // Copy the charges before the first step, and the planned energy of each step, into the table.
         let mut table = std::mem::take(&mut dispatcher.table);
-        table.resize((steps.len() + 1) * width, [0; 2]);
+        table.resize((steps.len() + 1) * width, Entry::default());
         for (index, (unit, planned)) in self.units.iter().zip(&setup.unlimited.units).enumerate() {
-            // The largest capacity fits.
             let initial = setup.kinds[unit.block].initial as i32;
-            table[index][1] = start.checked_sub(1).map_or(initial, |last| unit.states[last]);
+            table[index].stored_wh = start.checked_sub(1).map_or(initial, |last| unit.states[last]);
             for (row, energy) in (1..).zip(&planned.schedule[steps.clone()]) {
-                table[row * width + index][0] = *energy;
+                table[row * width + index].energy_wh = *energy;
             }
         }
+
         dispatcher.flows.clear();
         for (offset, (epoch, row)) in (first..).zip(rows).enumerate() {
-            let (before, now) = table[offset * width..(offset + 2) * width].split_at_mut(width);
-            dispatcher.collect_wishes(setup, start + offset, row, before, now, &decision);
-            dispatcher.apply_limits(setup, start + offset, epoch, now, &decision);
+            let (previous, current) = table[offset * width..(offset + 2) * width].split_at_mut(width);
+            dispatcher.read_loads(setup, row);
+            dispatcher.collect_wishes(setup, start + offset, previous, current, &decision);
+            dispatcher.apply_limits(setup, start + offset, epoch, current, &decision);
             if let Some(limited) = &mut self.limited {
                 limited.cuts.set(start + offset, &dispatcher.solver.cuts);
             }
         }
+
         for (index, unit) in self.units.iter_mut().enumerate() {
             for (row, step) in (1..).zip(steps.clone()) {
-                [unit.schedule[step], unit.states[step]] = table[row * width + index];
+                let entry = table[row * width + index];
+                unit.schedule[step] = entry.energy_wh;
+                unit.states[step] = entry.stored_wh;
             }
         }
         dispatcher.table = table;
@@ -451,11 +445,17 @@ impl Plan {
 
     /// Returns a member's unserved and curtailed watt-hours in an epoch.
     pub(crate) fn cut(&self, epoch: u64, member: usize) -> [i64; 2] {
-        let row = self
-            .limited
-            .as_ref()
-            .map(|limited| limited.cuts.at(self.step(epoch)));
-        split(row.and_then(|row| row.get(member)).copied().unwrap_or(0))
+        let cut = self.signed_cut(epoch, member);
+        [unserved_wh(cut), curtailed_wh(cut)]
+    }
+
+    /// Returns a member's unserved watt-hours in an epoch, or its curtailed ones if negative.
+    fn signed_cut(&self, epoch: u64, member: usize) -> i64 {
+        let Some(limited) = &self.limited else {
+            return 0;
+        };
+        let row = limited.cuts.at(self.step(epoch));
+        row.get(member).copied().unwrap_or(0)
     }
 
     /// Returns all unserved watt-hours of the period.
@@ -472,14 +472,19 @@ impl Plan {
         let cuts = limited.cuts.at(step);
         let grid_co2 = quarter.table.co2.at(quarter.epoch);
         let mut units = self.units.iter().peekable();
+
         for (index, (member, cut)) in quarter.members.iter_mut().zip(cuts).enumerate() {
             let own = std::iter::from_fn(|| units.next_if(|unit| unit.member == index));
-            // Whatever still charges while load is cut is a car before a trip or a flexible load that can't wait. Those are cut first, in that order.
             let charged: i64 = own.map(|unit| i64::from(unit.schedule[step].max(0))).sum();
-            let [unserved, curtailed] = split(*cut);
+            let unserved = unserved_wh(*cut);
+            let curtailed = curtailed_wh(*cut);
+
+            // Whatever still charges while load is cut is a car before a trip or a flexible load that can't
+            // wait. Those are cut first, in that order.
             let for_cars = charged - member.flexible;
             member.flexible -= (unserved - for_cars).clamp(0, member.flexible);
             member.used -= (unserved - charged).max(0);
+
             member.needs -= unserved;
             member.made -= curtailed;
             member.offers -= curtailed;
@@ -493,6 +498,7 @@ impl Plan {
             return;
         };
         details.lines = setup.tree.as_ref().map(|tree| cuts.results(tree, flows));
+
         let pairs = self.units.iter().zip(&setup.unlimited.units);
         let scheduled =
             pairs.filter(|(unit, _)| matches!(setup.kinds[unit.block].wish, Wish::Schedule | Wish::Planned));
@@ -503,15 +509,17 @@ impl Plan {
         if departed > 0 {
             details.warnings.push(format!(
                 "the lines made batteries depart from their schedules by {departed} Wh in all; only `community` plans for a line, \
-                 and only for the root" ));
+                 and only for the root"
+            ));
         }
+
         let charges_too_late = |unit: &Unit| {
             let kind = &setup.kinds[unit.block];
             let mut steps = (self.first..).zip(&unit.schedule);
             kind.has_demand
                 && unit.demand.is_none()
                 && matches!(kind.wish, Wish::Balance(_))
-                && steps.any(|(epoch, energy)| *energy > 0 && self.cut(epoch, unit.member)[0] > 0)
+                && steps.any(|(epoch, energy)| *energy > 0 && self.signed_cut(epoch, unit.member) > 0)
         };
         if self.units.iter().any(charges_too_late) {
             let warning = "cars with the control `own-use` go unserved, because they draw from the grid only just before a trip; \

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use market::battery::Battery;
 use meters::Clock;
 
+use super::trips::EndCharge;
 use crate::CommunityError;
 use crate::input::community::battery::BatteryBlock;
 use crate::input::meter_values::MeterValues;
@@ -40,12 +41,13 @@ pub(super) fn demand(
     Ok(Some(Arc::clone(demand)))
 }
 
-/// With `ends_full`, the store must end the study as it began, so that the load draws as much as in the baseline.
+/// Returns the model of a store that `demand` drains. It begins full, and in the baseline it also ends full.
 pub(super) fn store(
     block: &BatteryBlock,
     demand: &Arc<[i32]>,
-    ends_full: bool,
+    end_charge: EndCharge,
 ) -> Result<Battery, CommunityError> {
+    let ends_full = end_charge == EndCharge::AsInBaseline;
     Battery::flexible_load(block.capacity.0, block.power / 4, Arc::clone(demand), ends_full)
         .map_err(|error| block.error(error))
 }

@@ -3,6 +3,7 @@
 use market::battery::Operation;
 use meters::Clock;
 
+use super::trips::EndCharge;
 use super::{Plan, loads, trips};
 use crate::CommunityError;
 use crate::input::community::Model;
@@ -28,16 +29,12 @@ impl Plan {
     ) -> Result<Vec<Operated>, CommunityError> {
         let clock = Clock::of(community.time_zone.as_deref());
         let mut batteries = Vec::new();
-        for (index, unit) in self
-            .units
-            .iter()
-            .enumerate()
-            .filter(|(_, unit)| unit.member == member)
-        {
+        let units = self.units.iter().enumerate();
+        for (index, unit) in units.filter(|(_, unit)| unit.member == member) {
             let block = &community.batteries[unit.block];
             let battery = match &unit.demand {
-                Some(demand) => loads::store(block, demand, false)?,
-                None => trips::battery(block, false, timeline, &clock)?,
+                Some(demand) => loads::store(block, demand, EndCharge::Any)?,
+                None => trips::battery(block, EndCharge::Any, timeline, &clock)?,
             };
             batteries.push(Operated {
                 unit: index,
@@ -64,7 +61,7 @@ impl Plan {
     /// Enters the charge of a battery that has followed another plan so far.
     pub(in crate::trade) fn adopt(&mut self, battery: &Operated) {
         if let Some(last) = battery.operation.step().checked_sub(1) {
-            // The largest capacity fits.
+            // A capacity is at most 1000 MWh, which fits.
             self.units[battery.unit].states[last] = battery.operation.state() as i32;
         }
     }

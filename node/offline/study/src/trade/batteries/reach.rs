@@ -3,6 +3,7 @@
 use jiff::civil::Date;
 
 use super::turns::Contract;
+use crate::input::community::keys::Buyer;
 use crate::input::community::period::Period;
 use crate::input::community::{Delivery, Model, SharingKey};
 use crate::input::quantity::WHOLE;
@@ -91,51 +92,30 @@ pub(super) struct Reach {
 impl Reach {
     pub(super) fn of(community: &Model) -> Self {
         let keys = community.keys();
-        let batteries = &community.batteries;
+        let has_pool = community.has_market() || !keys.is_empty();
         // A market is open to all, whatever the key.
-        let fixed = || {
+        let fixed_keys = || {
             keys.iter()
                 .filter(|key| key.kind == SharingKey::Fixed && !community.has_market())
         };
-        let has_pool = community.has_market() || !keys.is_empty();
-        let is_open = has_pool && fixed().next().is_none();
+        let is_open = has_pool && fixed_keys().next().is_none();
+
         let mut members = Vec::new();
         for (index, member) in community.member.iter().enumerate() {
-            let terms = member.terms;
-            let part = terms.participation.map_or(WHOLE, |share| share.0.into());
-            let without_share = fixed().filter(|key| {
-                !key.buyers
-                    .iter()
-                    .any(|buyer| buyer.member == index && buyer.share > Some(0))
-            });
+            let participation = member.terms.participation.map_or(WHOLE, |share| share.0.into());
+            let has_share = |buyer: &Buyer| buyer.member == index && buyer.share > Some(0);
+            let without_share = fixed_keys().filter(|key| !key.buyers.iter().any(has_share));
+            let mut blocks = community.batteries.iter();
             members.push(Access {
-                is_owner: batteries
-                    .iter()
-                    .any(|block| block.serves_community() && block.belongs_to(&member.name)),
-                period: terms.period,
-                pooled: if has_pool { part } else { 0 },
+                is_owner: blocks.any(|block| block.serves_community() && block.belongs_to(&member.name)),
+                period: member.terms.period,
+                pooled: if has_pool { participation } else { 0 },
                 without_share: without_share.map(|key| key.period).collect(),
                 links: Vec::new(),
             });
         }
-        for ppa in &community.ppa {
-            let [seller, buyer] =
-                [&ppa.seller, &ppa.buyer].map(|name| community.member_index(name).expect("checked"));
-            let delivers = ppa.delivery != Delivery::Cfd && !ppa.is_void();
-            if delivers && (members[seller].is_owner || members[buyer].is_owner) {
-                for (own, other) in [(seller, buyer), (buyer, seller)] {
-                    let periods = [ppa.period, members[other].period];
-                    if members[own].pooled != WHOLE || !members[own].without_share.is_empty() {
-                        members[own].links.push(Link {
-                            is_purchase: own == buyer,
-                            seller,
-                            limit: Limit::of(ppa),
-                            periods,
-                        });
-                    }
-                }
-            }
-        }
+        add_links(&mut members, community);
+
         let mut reach = Self {
             members,
             rivals: Vec::new(),
@@ -201,6 +181,33 @@ impl Reach {
     }
 }
 
+/// Enters each agreement that delivers to or from an owner as a link of its parties.
+fn add_links(members: &mut [Access], community: &Model) {
+    for ppa in &community.ppa {
+        let [seller, buyer] =
+            [&ppa.seller, &ppa.buyer].map(|name| community.member_index(name).expect("checked"));
+        let delivers = ppa.delivery != Delivery::Cfd && !ppa.is_void();
+        let has_owner = members[seller].is_owner || members[buyer].is_owner;
+        if !delivers || !has_owner {
+            continue;
+        }
+
+        for (own, other) in [(seller, buyer), (buyer, seller)] {
+            // All load of a member who pools everything is within reach already.
+            if members[own].pooled == WHOLE && members[own].without_share.is_empty() {
+                continue;
+            }
+            let periods = [ppa.period, members[other].period];
+            members[own].links.push(Link {
+                is_purchase: own == buyer,
+                seller,
+                limit: Limit::of(ppa),
+                periods,
+            });
+        }
+    }
+}
+
 impl Access {
     fn links(&self, date: Date) -> impl Iterator<Item = &Link> {
         self.links
@@ -243,10 +250,13 @@ impl Access {
         if !self.is_connected(date) {
             return 0;
         }
+
         let pooled = self.pooled_on(net, date);
         if self.is_owner || pooled == WHOLE {
             return net;
         }
+
+        // Agreements with owners come first, and the pooled part of the rest is added.
         let links = self.links(date).filter(|link| link.is_purchase == (net > 0));
         let limits = links.map(|link| link.limit.energy(|| production(link.seller)));
         let agreed = limits.fold(0, |sum, limit| (sum + limit).min(net.abs()));

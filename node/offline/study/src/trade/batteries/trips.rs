@@ -9,10 +9,19 @@ use crate::CommunityError;
 use crate::input::community::battery::{BatteryBlock, TripBlock};
 use crate::input::timeline::Timeline;
 
-/// With `ends_charged`, a car must end the study with the charge that `on-arrival` leaves it, as in the baseline.
+/// What a car or a flexible load must hold when the study ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum EndCharge {
+    Any,
+    /// What `on-arrival` would leave it. It has then stored as much as in the baseline, which keeps the bills
+    /// comparable (docs/reference/community-file.md, "Cars").
+    AsInBaseline,
+}
+
+/// Returns the model of a block's stationary battery or car.
 pub(super) fn battery(
     block: &BatteryBlock,
-    ends_charged: bool,
+    end_charge: EndCharge,
     timeline: &Timeline,
     clock: &Clock,
 ) -> Result<Battery, CommunityError> {
@@ -36,19 +45,24 @@ pub(super) fn battery(
             .into_car(initial, trips, block.feeds_back.unwrap_or(false))
             .map_err(invalid)
     };
-    if ends_charged {
-        let free = car(&trips)?;
+
+    if end_charge == EndCharge::AsInBaseline {
+        let unconstrained = car(&trips)?;
         let steps = timeline.epochs.clone().count();
-        let states = charge_on_arrival(&free, steps).and_then(|schedule| free.states(&schedule));
-        let last = states.map_err(invalid)?.pop().unwrap_or(initial);
+        let states =
+            charge_on_arrival(&unconstrained, steps).and_then(|schedule| unconstrained.states(&schedule));
+        let end_wh = states.map_err(invalid)?.pop().unwrap_or(initial);
+
+        // The model demands a charge only at a departure. So a trip that is under way at the end must begin
+        // with more, and otherwise an empty trip just after the end demands it.
         let end = steps as u32;
         match trips.last_mut().filter(|trip| trip.returns > end) {
-            Some(under_way) => under_way.least_state = last + under_way.energy,
+            Some(under_way) => under_way.least_state = end_wh + under_way.energy,
             None => trips.push(Trip {
                 departs: end,
                 returns: end + 1,
                 energy: 0,
-                least_state: last,
+                least_state: end_wh,
             }),
         }
     }
@@ -71,22 +85,26 @@ pub(super) fn describe(error: &Error, first: u64, clock: &Clock) -> String {
 fn trips(entries: &[TripBlock], timeline: &Timeline, clock: &Clock) -> Vec<Trip> {
     let epochs = &timeline.epochs;
     let step = |epoch: u64| u32::try_from(epoch.saturating_sub(epochs.start)).unwrap_or(u32::MAX);
+    // A trip of the day before can last into the study.
     let eve = timeline.days.first().and_then(|day| day.date.yesterday().ok());
+
     let mut trips = Vec::new();
     for date in eve.into_iter().chain(timeline.days.iter().map(|day| day.date)) {
         for entry in entries.iter().filter(|entry| entry.departs_on(date)) {
             let [departs, returns] = entry.minutes.map(|minutes| epoch_at(date, minutes, clock));
             // The change to summer time can skip a whole trip.
             let returns = returns.max(departs + 1);
-            if returns > epochs.start && departs < epochs.end {
-                let is_within = i64::from(departs >= epochs.start);
-                trips.push(Trip {
-                    departs: step(departs),
-                    returns: step(returns),
-                    energy: entry.energy * is_within,
-                    least_state: entry.needs * is_within,
-                });
+            if returns <= epochs.start || departs >= epochs.end {
+                continue;
             }
+
+            let has_left = departs < epochs.start;
+            trips.push(Trip {
+                departs: step(departs),
+                returns: step(returns),
+                energy: if has_left { 0 } else { entry.energy },
+                least_state: if has_left { 0 } else { entry.needs },
+            });
         }
     }
     trips.sort_unstable();

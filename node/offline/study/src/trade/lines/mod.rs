@@ -6,22 +6,19 @@
 //! is nearest to its parent's. Levels are exact fractions. Only the last pass rounds, and it moves no member and no line by a whole
 //! watt-hour, so the limits, which are whole numbers, still hold.
 
+mod level;
 #[cfg(test)]
 mod tests;
 
-use std::cmp::Ordering;
 use std::ops::Range;
 
 use crate::input::community::lines::Tree;
+use level::{
+    CHARGE_LESS, CHARGE_MORE, CURTAIL, DISCHARGE_LESS, DISCHARGE_MORE, Level, Linear, SHED_LOAD, STAGES,
+};
 
-/// The stages, in the order of falling flow. Against exports, members pass through the first three backwards.
-const CURTAIL: usize = 0;
-const CHARGE_MORE: usize = 1;
-const DISCHARGE_LESS: usize = 2;
-const CHARGE_LESS: usize = 3;
-const DISCHARGE_MORE: usize = 4;
-const SHED_LOAD: usize = 5;
-const STAGES: usize = 6;
+/// The index of the root line.
+const ROOT: usize = 0;
 
 /// A battery in one step.
 #[derive(Clone, Copy, Debug)]
@@ -33,78 +30,11 @@ pub(super) struct Battery {
     pub(super) energy: i64,
 }
 
-/// A stage, and the fraction `part / whole` of it that has been passed.
-#[derive(Clone, Copy, Debug)]
-struct Level {
-    stage: usize,
-    part: i64,
-    whole: i64,
-}
-
-impl Level {
-    const WISHES: Self = Self::start_of(CHARGE_LESS);
-
-    const fn start_of(stage: usize) -> Self {
-        Self {
-            stage,
-            part: 0,
-            whole: 1,
-        }
-    }
-
-    const fn end_of(stage: usize) -> Self {
-        Self {
-            stage,
-            part: 1,
-            whole: 1,
-        }
-    }
-
-    /// Returns the fraction of an amount, rounded down, and whether that is exact.
-    fn of(self, amount: i64) -> (i64, bool) {
-        if let Some(product) = amount.checked_mul(self.part) {
-            return (product / self.whole, product % self.whole == 0);
-        }
-        let product = i128::from(amount) * i128::from(self.part);
-        let whole = i128::from(self.whole);
-        ((product / whole) as i64, product % whole == 0)
-    }
-}
-
-impl Ord for Level {
-    fn cmp(&self, other: &Self) -> Ordering {
-        let key = |one: &Self, by: &Self| (one.stage, i128::from(one.part) * i128::from(by.whole));
-        key(self, other).cmp(&key(other, self))
-    }
-}
-
-impl PartialOrd for Level {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for Level {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
-    }
-}
-
-impl Eq for Level {}
-
-/// A flow that falls by `fall` over a whole stage, from `start`.
-#[derive(Clone, Copy, Default)]
-struct Linear {
-    start: i64,
-    fall: i64,
-}
-
-impl Linear {
-    /// Compares the flow at a level with an amount.
-    fn compare(self, level: Level, amount: i64) -> Ordering {
-        let excess = (i128::from(self.start) - i128::from(amount)) * i128::from(level.whole);
-        excess.cmp(&(i128::from(self.fall) * i128::from(level.part)))
-    }
+/// The least and the most that can be charged in a step. Discharging is negative.
+#[derive(Clone, Copy)]
+pub(super) struct ChargeRange {
+    pub(super) min_wh: i64,
+    pub(super) max_wh: i64,
 }
 
 /// What the solver knows about a line.
@@ -114,7 +44,8 @@ struct LineState {
     own: [i64; STAGES + 1],
     all: [i64; STAGES + 1],
     /// The lowest and the highest level that it can carry.
-    range: [Level; 2],
+    lowest: Level,
+    highest: Level,
     level: Level,
     /// Whether its level is its parent's.
     inherits: bool,
@@ -128,7 +59,8 @@ impl LineState {
     const EMPTY: Self = Self {
         own: [0; STAGES + 1],
         all: [0; STAGES + 1],
-        range: [Level::start_of(CURTAIL), Level::end_of(SHED_LOAD)],
+        lowest: Level::start_of(CURTAIL),
+        highest: Level::end_of(SHED_LOAD),
         level: Level::WISHES,
         inherits: false,
         room: 0,
@@ -166,7 +98,9 @@ pub(super) struct Solver {
     /// By battery: what it can give in each stage.
     battery_rooms: Vec<[i64; STAGES]>,
     lines: Vec<LineState>,
+    /// By line: its flow around the level that is being examined.
     pieces: Vec<Linear>,
+    /// The levels within a stage at which a lower line becomes full.
     bends: Vec<Level>,
     takers: Vec<Taker>,
 }
@@ -182,7 +116,7 @@ impl Solver {
         epoch: u64,
         loads: &[i64],
         batteries: &mut [Battery],
-        range: impl Fn(usize) -> [i64; 2],
+        range: impl Fn(usize) -> ChargeRange,
     ) {
         self.cuts.clear();
         self.meters.clear();
@@ -191,14 +125,18 @@ impl Solver {
             self.meters[battery.member] += battery.energy;
         }
         self.add_up_flows(tree);
+
         let mut flows = tree.lines.iter().zip(&self.flows);
         let fits = flows.all(|(line, flow)| (-line.export..=line.import).contains(flow));
-        if fits && !(tree.batteries_first && self.flows[0] > 0) {
+        if fits && !(tree.batteries_first && self.flows[ROOT] > 0) {
             return;
         }
-        self.find_rooms(batteries, range);
+
+        self.find_battery_rooms(batteries, range);
+        self.find_member_rooms(batteries);
         self.find_ranges(tree);
         self.choose_levels(tree);
+
         self.cuts.resize(loads.len(), 0);
         for (index, line) in tree.lines.iter().enumerate() {
             let level = self.lines[index].level;
@@ -213,6 +151,7 @@ impl Solver {
     }
 
     fn add_up_flows(&mut self, tree: &Tree) {
+        // Lower lines come later, so going backwards completes each line before its parent.
         self.flows.clear();
         self.flows.resize(tree.lines.len(), 0);
         for (index, line) in tree.lines.iter().enumerate().rev() {
@@ -221,39 +160,45 @@ impl Solver {
                 .iter()
                 .map(|member| self.meters[*member])
                 .sum::<i64>();
-            if index > 0 {
+            if index != ROOT {
                 self.flows[line.parent] += self.flows[index];
             }
         }
     }
 
-    /// Finds what each member and battery can give in each stage.
-    fn find_rooms(&mut self, batteries: &[Battery], range: impl Fn(usize) -> [i64; 2]) {
+    /// Finds what each battery can give in each stage, whatever its owner's meter shows.
+    fn find_battery_rooms(&mut self, batteries: &[Battery], range: impl Fn(usize) -> ChargeRange) {
         self.battery_rooms.clear();
         for (index, battery) in batteries.iter().enumerate() {
-            let [least, most] = range(index);
+            let ChargeRange { min_wh, max_wh } = range(index);
             let wish = battery.energy;
             let mut rooms = [0; STAGES];
-            rooms[CHARGE_MORE] = (most - wish.max(0)).max(0);
+            rooms[CHARGE_MORE] = (max_wh - wish.max(0)).max(0);
             rooms[DISCHARGE_LESS] = (-wish).max(0);
-            rooms[CHARGE_LESS] = (wish - least.max(0)).max(0);
-            rooms[DISCHARGE_MORE] = (wish.min(0) - least).max(0);
+            rooms[CHARGE_LESS] = (wish - min_wh.max(0)).max(0);
+            rooms[DISCHARGE_MORE] = (wish.min(0) - min_wh).max(0);
             self.battery_rooms.push(rooms);
         }
+    }
+
+    /// Finds what each member can give in each stage. It gives way only until its meter shows zero, so the
+    /// rooms of its batteries shrink to that, unless they are shared (docs/guides/lines.md, "The order of
+    /// cuts").
+    fn find_member_rooms(&mut self, batteries: &[Battery]) {
         self.members.clear();
         let mut first = 0;
         for (member, meter) in self.meters.iter().enumerate() {
             let count = batteries[first..]
                 .iter()
-                .take_while(|one| one.member == member)
+                .take_while(|battery| battery.member == member)
                 .count();
             let own = first..first + count;
+
             let mut rooms = [0; STAGES];
-            for (mut excess, stages, cut) in [
-                (*meter, [CHARGE_LESS, DISCHARGE_MORE], SHED_LOAD),
-                (-meter, [DISCHARGE_LESS, CHARGE_MORE], CURTAIL),
-            ] {
-                for stage in stages {
+            let against_import = (*meter, [CHARGE_LESS, DISCHARGE_MORE], SHED_LOAD);
+            let against_export = (-meter, [DISCHARGE_LESS, CHARGE_MORE], CURTAIL);
+            for (mut excess, battery_stages, cut_stage) in [against_import, against_export] {
+                for stage in battery_stages {
                     for battery in own.clone() {
                         let room = &mut self.battery_rooms[battery][stage];
                         if !batteries[battery].is_shared {
@@ -263,8 +208,9 @@ impl Solver {
                         excess -= *room;
                     }
                 }
-                rooms[cut] = excess.max(0);
+                rooms[cut_stage] = excess.max(0);
             }
+
             first = own.end;
             self.members.push(MemberState {
                 batteries: own,
@@ -288,22 +234,28 @@ impl Solver {
                     *sum += room;
                 }
             }
+
+            // The wishes lie at the start of `CHARGE_LESS`, so the axis begins higher by the rooms before
+            // that.
             let state = &mut self.lines[index];
-            state.own[0] = wished + rooms[..CHARGE_LESS].iter().sum::<i64>();
+            state.own[CURTAIL] = wished + rooms[..CHARGE_LESS].iter().sum::<i64>();
             for (stage, room) in rooms.into_iter().enumerate() {
                 state.own[stage + 1] = state.own[stage] - room;
             }
             for (all, own) in state.all.iter_mut().zip(state.own) {
                 *all += own;
             }
+
             let all = state.all;
-            if all[0] > line.import {
-                self.lines[index].range[0] = self.search(tree, index, line.import);
+            if all[CURTAIL] > line.import {
+                self.lines[index].lowest = self.search(tree, index, line.import);
             }
             if all[STAGES] < -line.export {
-                self.lines[index].range[1] = self.search(tree, index, -line.export);
+                self.lines[index].highest = self.search(tree, index, -line.export);
             }
-            if index > 0 {
+
+            // The parent sees only what this line can carry.
+            if index != ROOT {
                 for (sum, flow) in self.lines[line.parent].all.iter_mut().zip(all) {
                     *sum += flow.clamp(-line.export, line.import);
                 }
@@ -316,6 +268,7 @@ impl Solver {
         let Some(stage) = self.lines[line].all.iter().rposition(|flow| *flow > target) else {
             return Level::start_of(CURTAIL);
         };
+
         let mut low = Level::start_of(stage);
         let mut high = Level::end_of(stage);
         let mut bends = std::mem::take(&mut self.bends);
@@ -323,15 +276,19 @@ impl Solver {
         bends.clear();
         bends.extend(
             below
-                .flat_map(|state| state.range)
+                .flat_map(|state| [state.lowest, state.highest])
                 .filter(|bend| low < *bend && *bend < high),
         );
         bends.sort_unstable();
-        let passed =
+
+        // The flow only falls, so bisection finds the two neighbouring bends between which it meets the
+        // target.
+        let bends_before =
             bends.partition_point(|bend| self.piece(tree, line, *bend).compare(*bend, target).is_gt());
-        low = bends[..passed].last().copied().unwrap_or(low);
-        high = bends.get(passed).copied().unwrap_or(high);
+        low = bends[..bends_before].last().copied().unwrap_or(low);
+        high = bends.get(bends_before).copied().unwrap_or(high);
         self.bends = bends;
+
         // The mediant of two fractions lies strictly between them, where the flow is linear.
         let between = Level {
             stage,
@@ -353,46 +310,51 @@ impl Solver {
             piece.start = state.own[level.stage];
             piece.fall = piece.start - state.own[level.stage + 1];
         }
+
         for index in (line + 1..end).rev() {
             let lower = &tree.lines[index];
             let piece = self.pieces[index];
-            let (start, fall) = if piece.compare(level, lower.import).is_gt() {
-                (lower.import, 0)
+            let carried = if piece.compare(level, lower.import).is_gt() {
+                Linear::constant(lower.import)
             } else if piece.compare(level, -lower.export).is_lt() {
-                (-lower.export, 0)
+                Linear::constant(-lower.export)
             } else {
-                (piece.start, piece.fall)
+                piece
             };
-            self.pieces[lower.parent].start += start;
-            self.pieces[lower.parent].fall += fall;
+            self.pieces[lower.parent].start += carried.start;
+            self.pieces[lower.parent].fall += carried.fall;
         }
         self.pieces[line]
     }
 
     /// Gives each line the level in its range that is nearest to its parent's, and adds up the room at those levels.
     fn choose_levels(&mut self, tree: &Tree) {
-        let mut first = Level::WISHES;
-        if tree.batteries_first && self.lines[0].all[CHARGE_LESS] > 0 {
-            first = self.search(tree, 0, 0).min(Level::end_of(DISCHARGE_MORE));
+        // With `batteries_first`, batteries give way until the root imports nothing, but no load is cut for
+        // it.
+        let mut above_root = Level::WISHES;
+        if tree.batteries_first && self.lines[ROOT].all[CHARGE_LESS] > 0 {
+            above_root = self.search(tree, ROOT, 0).min(Level::end_of(DISCHARGE_MORE));
         }
+
         for (index, line) in tree.lines.iter().enumerate() {
-            let above = if index == 0 {
-                first
+            let above = if index == ROOT {
+                above_root
             } else {
                 self.lines[line.parent].level
             };
             let state = &mut self.lines[index];
-            state.level = above.max(state.range[0]).min(state.range[1]);
-            state.inherits = index > 0 && state.level == above;
+            state.level = above.max(state.lowest).min(state.highest);
+            state.inherits = index != ROOT && state.level == above;
             state.room = state.own[state.level.stage] - state.own[state.level.stage + 1];
         }
+
         for (index, line) in tree.lines.iter().enumerate().rev() {
             let state = self.lines[index];
             if state.inherits {
                 self.lines[line.parent].room += state.room;
             } else {
                 // Such a level lies at the end of a stage or gives a whole flow, so this is exact.
-                self.lines[index].passed = state.level.of(state.room).0;
+                self.lines[index].passed = state.level.of(state.room).rounded_down;
             }
         }
     }
@@ -402,20 +364,22 @@ impl Solver {
         let line = &tree.lines[index];
         let state = self.lines[index];
         let takers = &mut self.takers;
-        let mut left = state.passed;
+        let mut remainder = state.passed;
         takers.clear();
+
         let mut round_down = |room: i64, taker: Taker| {
-            let (part, is_exact) = state.level.of(room);
-            left -= part;
-            if !is_exact {
+            let portion = state.level.of(room);
+            remainder -= portion.rounded_down;
+            if !portion.is_exact {
                 takers.push(taker);
             }
-            part
+            portion.rounded_down
         };
         for &member in &line.members {
             let own = &mut self.members[member];
             own.passed = round_down(own.rooms[state.level.stage], Taker::Member(member));
         }
+
         let mut child = index + 1;
         while child < line.end {
             let lower = &mut self.lines[child];
@@ -424,9 +388,11 @@ impl Solver {
             }
             child = tree.lines[child].end;
         }
+
+        // Some of those who were rounded down take a watt-hour more. The epoch rotates who comes first.
         let first = epoch.checked_rem(takers.len() as u64).unwrap_or(0) as usize;
         let turns = takers[first..].iter().chain(&takers[..first]);
-        for (taker, _) in turns.zip(0..left) {
+        for (taker, _) in turns.zip(0..remainder) {
             match *taker {
                 Taker::Member(member) => self.members[member].passed += 1,
                 Taker::Line(lower) => self.lines[lower].passed += 1,
@@ -437,11 +403,14 @@ impl Solver {
     /// Takes a member from its wishes through the stages up to `last`.
     fn give_way(&mut self, member: usize, last: usize, batteries: &mut [Battery]) {
         let own = &self.members[member];
+
+        // Against exports a stage is entered from its end, so the member gives what the level has not passed.
         let (stages, sign, in_last) = if last >= CHARGE_LESS {
             (CHARGE_LESS..last + 1, 1, own.passed)
         } else {
             (last..CHARGE_LESS, -1, own.rooms[last] - own.passed)
         };
+
         for stage in stages {
             let mut amount = if stage == last { in_last } else { own.rooms[stage] };
             self.meters[member] -= sign * amount;

@@ -2,7 +2,7 @@
 
 use loggen::Rng;
 
-use super::{Battery, Solver};
+use super::{Battery, ChargeRange, Solver};
 use crate::input::community::lines::{Line, Tree};
 
 const CASES: u64 = 3_000;
@@ -98,7 +98,8 @@ impl Case {
     fn solve_with(&self, solver: &mut Solver) -> Solution {
         let mut batteries = self.batteries.clone();
         solver.step(&self.tree, self.epoch, &self.loads, &mut batteries, |index| {
-            self.ranges[index]
+            let [min_wh, max_wh] = self.ranges[index];
+            ChargeRange { min_wh, max_wh }
         });
         let mut cuts = solver.cuts.clone();
         cuts.resize(self.loads.len(), 0);

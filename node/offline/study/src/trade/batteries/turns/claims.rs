@@ -42,6 +42,7 @@ impl Party {
     }
 }
 
+/// The agreements around the owners, with what each buyer asks of each seller at the present schedules.
 pub(in crate::trade::batteries) struct Claims<'a> {
     pub(super) deals: Vec<Deal<'a>>,
     /// By member.
@@ -65,14 +66,7 @@ impl<'a> Claims<'a> {
         let mut buyers = Vec::new();
         let mut unconditional = vec![Vec::new(); members];
         for (index, contract) in contracts.iter().enumerate() {
-            let cap = |epoch: u64| {
-                if !contract.period.contains(timeline.day(epoch).date) {
-                    return 0;
-                }
-                let cap = contract.limit.energy(|| production(contract.seller, epoch));
-                i32::try_from(cap).unwrap_or(i32::MAX)
-            };
-            let caps = Vec::from_iter(timeline.epochs.clone().map(cap));
+            let caps = caps(contract, timeline, &production);
             let ahead = unconditional[contract.seller].clone();
 
             let seller = &mut parties[contract.seller];
@@ -104,6 +98,7 @@ impl<'a> Claims<'a> {
                 party.load = load(member);
             }
         }
+
         let mut claims = Self {
             deals,
             parties,
@@ -154,11 +149,8 @@ impl<'a> Claims<'a> {
             // Whichever seller had more could deliver the rest.
             for &index in &purchases {
                 let deal = &self.deals[index];
-                self.claim(
-                    index,
-                    step,
-                    need.min((deal.caps[step] - deal.claims[step]).into()),
-                );
+                let unclaimed = deal.caps[step] - deal.claims[step];
+                self.claim(index, step, need.min(unclaimed.into()));
             }
         }
     }
@@ -167,6 +159,8 @@ impl<'a> Claims<'a> {
         let deal = &mut self.deals[index];
         // No claim exceeds its cap, which fits.
         deal.claims[step] += energy as i32;
+
+        // An agreement that reserves its energy is in `claimed` with its whole cap from the start.
         if !deal.contract.kind.reserves() {
             self.parties[deal.contract.seller].claimed[step] += energy;
         }
@@ -185,22 +179,7 @@ impl<'a> Claims<'a> {
             return;
         };
 
-        let mut need = vec![0; self.parties[*first].load.len()];
-        for &member in members {
-            let party = &self.parties[member];
-            for (step, (need, net)) in need.iter_mut().zip(pooled(member)).enumerate() {
-                let claims = party
-                    .purchases
-                    .iter()
-                    .map(|deal| i64::from(self.deals[*deal].claims[step]));
-                if net > 0 {
-                    *need += (net - claims.sum::<i64>()).max(0);
-                } else if party.sales.is_empty() {
-                    *need += net;
-                }
-            }
-        }
-
+        let need = self.pooled_need(members, self.parties[*first].load.len(), pooled);
         for (step, need) in need.iter().enumerate() {
             let total: i64 = sellers
                 .iter()
@@ -217,6 +196,38 @@ impl<'a> Claims<'a> {
             }
         }
     }
+
+    /// Returns, by step, the pooled need that no agreement claims, less the surplus of members without sales.
+    fn pooled_need(&self, members: &[usize], steps: usize, pooled: impl Fn(usize) -> Vec<i64>) -> Vec<i64> {
+        let mut need = vec![0; steps];
+        for &member in members {
+            let party = &self.parties[member];
+            for (step, (need, net)) in need.iter_mut().zip(pooled(member)).enumerate() {
+                let claims = party
+                    .purchases
+                    .iter()
+                    .map(|deal| i64::from(self.deals[*deal].claims[step]));
+                if net > 0 {
+                    *need += (net - claims.sum::<i64>()).max(0);
+                } else if party.sales.is_empty() {
+                    *need += net;
+                }
+            }
+        }
+        need
+    }
+}
+
+/// Returns the most watt-hours that a contract can deliver in each step.
+fn caps(contract: &Contract, timeline: &Timeline, production: impl Fn(usize, u64) -> i64) -> Vec<i32> {
+    let cap = |epoch: u64| {
+        if !contract.period.contains(timeline.day(epoch).date) {
+            return 0;
+        }
+        let cap = contract.limit.energy(|| production(contract.seller, epoch));
+        i32::try_from(cap).unwrap_or(i32::MAX)
+    };
+    timeline.epochs.clone().map(cap).collect()
 }
 
 /// Adds caps to sums that may still be empty.

@@ -44,8 +44,8 @@ pub(in crate::trade::batteries) struct Contract {
 /// Contracts are equal if they lead to the same plans. The price stays among the members, so it matters only through its VAT.
 impl PartialEq for Contract {
     fn eq(&self, other: &Self) -> bool {
-        let deliveries = |one: &Self| (one.seller, one.buyer, one.kind, one.limit, one.period);
-        let charges = |one: &Self| (one.terms.grid_community, one.terms.vat);
+        let deliveries = |this: &Self| (this.seller, this.buyer, this.kind, this.limit, this.period);
+        let charges = |this: &Self| (this.terms.grid_community, this.terms.vat);
         let has_same_price = self.terms.price == other.terms.price && self.terms.prices == other.terms.prices;
         deliveries(self) == deliveries(other)
             && charges(self) == charges(other)
@@ -58,14 +58,17 @@ impl Contract {
     pub(in crate::trade::batteries) fn around_owners(community: &Model, is_owner: &[bool]) -> Vec<Self> {
         let mut contracts = Self::all(community, is_owner);
 
-        let of_owners = |one: &&Self| is_owner[one.seller] || is_owner[one.buyer];
-        let sellers = BTreeSet::from_iter(contracts.iter().filter(of_owners).map(|one| one.seller));
-        let competing = contracts.iter().filter(|one| sellers.contains(&one.seller));
-        let buyers = BTreeSet::from_iter(competing.map(|one| one.buyer));
-        contracts.retain(|one| buyers.contains(&one.buyer));
+        let of_owners = |contract: &&Self| is_owner[contract.seller] || is_owner[contract.buyer];
+        let sellers = BTreeSet::from_iter(contracts.iter().filter(of_owners).map(|contract| contract.seller));
+        let competing = contracts
+            .iter()
+            .filter(|contract| sellers.contains(&contract.seller));
+        let buyers = BTreeSet::from_iter(competing.map(|contract| contract.buyer));
+        contracts.retain(|contract| buyers.contains(&contract.buyer));
         contracts
     }
 
+    /// Returns the agreements that can deliver energy: the firm ones first, and otherwise in merit order.
     fn all(community: &Model, is_owner: &[bool]) -> Vec<Self> {
         let numbered = community.ppa.iter().enumerate();
         let physical = numbered.filter(|(_, ppa)| ppa.delivery != Delivery::Cfd);
@@ -79,7 +82,10 @@ impl Contract {
         for ((number, ppa), _) in ranked {
             let [seller, buyer] =
                 [&ppa.seller, &ppa.buyer].map(|name| community.member_index(name).expect("checked"));
-            let is_behind = has_matched_owner[seller] || is_owner[buyer] && has_matched[seller];
+
+            // An as-available agreement gets only the remainder if a matched one comes before it, and the
+            // buyer of either is an owner.
+            let is_behind = has_matched_owner[seller] || (is_owner[buyer] && has_matched[seller]);
             let kind = match ppa.delivery {
                 Delivery::Firm => Kind::Firm,
                 Delivery::AsAvailable if is_behind => Kind::Remainder,
@@ -118,11 +124,19 @@ impl Contract {
     }
 }
 
-/// Returns a key that sorts members by the merit order of their purchases, with sellers last.
-pub(super) fn turn_of(member: usize, contracts: &[Contract]) -> (bool, Option<usize>) {
-    let sells = contracts.iter().any(|one| one.seller == member);
-    let first = contracts
-        .iter()
-        .position(|one| member == if sells { one.seller } else { one.buyer });
-    (sells, first)
+/// Sorts members by the merit order of their agreements, with sellers last.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Turn {
+    is_seller: bool,
+    /// The index of the member's first sale, or of its first purchase if it sells nothing.
+    first_contract: Option<usize>,
+}
+
+pub(super) fn turn_of(member: usize, contracts: &[Contract]) -> Turn {
+    let first_sale = contracts.iter().position(|contract| contract.seller == member);
+    let first_purchase = || contracts.iter().position(|contract| contract.buyer == member);
+    Turn {
+        is_seller: first_sale.is_some(),
+        first_contract: first_sale.or_else(first_purchase),
+    }
 }

@@ -19,6 +19,7 @@ use crate::input::community::battery::BatteryBlock;
 use crate::input::limits::JOINT_BATTERY_STEPS;
 use crate::input::quantity::WHOLE;
 use crate::input::tariff::PriceTable;
+use crate::trade::lines::ChargeRange;
 
 /// How often the band has been halved, in the rounds that spread the prices.
 const BANDS: RangeInclusive<u32> = 1..=8;
@@ -27,7 +28,7 @@ const THOROUGH_ROUNDS: usize = 3;
 /// The rounds at exact prices, if turns affect each other.
 const EXACT_ROUNDS: usize = 2;
 /// Keeps lost load dear even if all energy is free.
-const LEAST_PRICE: i64 = 1_000;
+const MIN_PRICE: i64 = 1_000;
 
 /// One member's battery, with its latest schedule.
 pub(super) struct Store<'a> {
@@ -52,7 +53,7 @@ pub(super) fn plan(
     contracts: &[Contract],
     mut claims: Claims,
     table: &PriceTable,
-    room: Option<Vec<[i64; 2]>>,
+    room: Option<Vec<ChargeRange>>,
 ) -> Result<(), Error> {
     stores.sort_by_cached_key(|store| contracts::turn_of(store.owner, contracts));
     let tariffs = Tariffs::new(table, &claims);
@@ -114,9 +115,11 @@ fn rounds(is_coupled: bool, is_thorough: bool, battery_steps: usize) -> Vec<Opti
 /// Whether batteries meet at an owner or at a seller. `reaches` has an entry for each battery, by member.
 fn share_anything(reaches: &[Vec<i64>], claims: &Claims, steps: usize) -> bool {
     claims.parties.iter().zip(reaches).any(|(party, own)| {
-        if own.len() > 1 || !own.is_empty() && !party.sales.is_empty() {
+        let is_selling_owner = !own.is_empty() && !party.sales.is_empty();
+        if own.len() > 1 || is_selling_owner {
             return true;
         }
+
         let buyers = party.sales.iter().map(|deal| claims.deals[*deal].contract.buyer);
         let owners = buyers.filter(|buyer| !reaches[*buyer].is_empty());
         owners.count() > 1 && (0..steps).any(|step| party.is_contested(step))
@@ -124,17 +127,16 @@ fn share_anything(reaches: &[Vec<i64>], claims: &Claims, steps: usize) -> bool {
 }
 
 /// Returns `None` if the batteries can't reach a limit. Such limits must not change a plan, not even through a band around them.
-fn root(room: Vec<[i64; 2]>, stores: &[Store], tariffs: &Tariffs) -> Option<Root> {
+fn root(room: Vec<ChargeRange>, stores: &[Store], tariffs: &Tariffs) -> Option<Root> {
     let efficiency = stores.iter().map(|store| store.block.efficiency()).min()?;
     let root = Root {
         room,
         reach_wh: stores.iter().map(|store| store.block.power / 4).sum(),
         // Serving load must pay at any price and with any losses.
-        lost_load_price: 3 * tariffs.dearest().max(LEAST_PRICE) * (WHOLE * WHOLE / (efficiency * efficiency)),
+        lost_load_price: 3 * tariffs.dearest().max(MIN_PRICE) * (WHOLE * WHOLE / (efficiency * efficiency)),
     };
-    (0..root.room.len())
-        .any(|step| root.is_in_reach(step))
-        .then_some(root)
+    let can_reach_limit = (0..root.room.len()).any(|step| root.is_in_reach(step));
+    can_reach_limit.then_some(root)
 }
 
 /// Replaces a battery's schedule, and updates all that depends on it.
@@ -143,7 +145,9 @@ fn adopt(store: &mut Store, schedule: Vec<i32>, claims: &mut Claims, mut root: O
         let change = i64::from(*new) - i64::from(*old);
         claims.parties[store.owner].load[step] += change;
         if let Some(root) = &mut root {
-            root.room[step] = root.room[step].map(|room| room.saturating_sub(change));
+            let room = &mut root.room[step];
+            room.min_wh = room.min_wh.saturating_sub(change);
+            room.max_wh = room.max_wh.saturating_sub(change);
         }
     }
     store.schedule = schedule;

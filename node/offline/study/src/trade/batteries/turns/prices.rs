@@ -5,6 +5,7 @@ use market::battery::{Level, MAX_NET_WH};
 use super::claims::{Claims, Deal};
 use super::contracts::Kind;
 use crate::input::tariff::{PriceTable, Prices};
+use crate::trade::lines::ChargeRange;
 
 /// The number of parts into which a jump in price is spread.
 const PARTS: i64 = 8;
@@ -43,8 +44,8 @@ impl<'a> Tariffs<'a> {
     /// Returns the largest price, without its sign.
     pub(super) fn dearest(&self) -> i64 {
         let all = self.prices.iter().flatten();
-        all.fold(0, |most, prices| {
-            most.max(prices.buy.abs()).max(prices.sell.abs())
+        all.fold(0, |dearest, prices| {
+            dearest.max(prices.buy.abs()).max(prices.sell.abs())
         })
     }
 }
@@ -52,16 +53,19 @@ impl<'a> Tariffs<'a> {
 /// A root line whose limits the batteries could exceed.
 pub(super) struct Root {
     /// By step: the least and the most by which the members' load can change.
-    pub(super) room: Vec<[i64; 2]>,
+    pub(super) room: Vec<ChargeRange>,
     /// What all batteries can move in a step.
     pub(super) reach_wh: i64,
+    /// What a kWh beyond the import limit is taken to cost.
     pub(super) lost_load_price: i64,
 }
 
 impl Root {
+    /// Whether the batteries could reach a limit. Going from discharging to charging changes their load by up
+    /// to twice their reach.
     pub(super) fn is_in_reach(&self, step: usize) -> bool {
-        let [least, most] = self.room[step];
-        least > -2 * self.reach_wh || most < 2 * self.reach_wh
+        let room = self.room[step];
+        room.min_wh > -2 * self.reach_wh || room.max_wh < 2 * self.reach_wh
     }
 }
 
@@ -91,7 +95,10 @@ impl TurnPrices<'_> {
         let mut taken = vec![0; self.claims.parties.len()];
         move |step, levels| {
             let root = self.root.filter(|root| root.is_in_reach(step));
-            let band = self.band.filter(|_| root.is_some() || self.has_rivals(step));
+            let band = match self.band {
+                Some(band) if root.is_some() || self.has_rivals(step) => Some(band),
+                _ => None,
+            };
             let parts = if band.is_some() { PARTS } else { 1 };
 
             // The spread prices are the mean of exact ones, with whatever is contested a little larger or smaller in each.
@@ -116,18 +123,7 @@ impl TurnPrices<'_> {
             } else {
                 self.tariffs.of(self.owner, step).sell
             };
-            levels.push(Level {
-                from: -UNREACHABLE_WH,
-                price: lowest,
-            });
-            let mut sum = lowest * parts;
-            for same in jumps.chunk_by(|one, next| one.at_wh == next.at_wh) {
-                sum += same.iter().map(|jump| jump.rise).sum::<i64>();
-                levels.push(Level {
-                    from: same[0].at_wh,
-                    price: sum / parts,
-                });
-            }
+            add_levels(lowest, &jumps, parts, levels);
         }
     }
 
@@ -143,37 +139,49 @@ impl TurnPrices<'_> {
 
     /// Adds the jumps from the owner's `sell` to its `buy`. `taken` is a buffer of zeros, by seller.
     fn add_jumps(&self, step: usize, vary: impl Fn(i64) -> i64, taken: &mut [i64], jumps: &mut Vec<Jump>) {
-        let own = self.tariffs.of(self.owner, step);
-        let mut jump = |at_wh: i64, rise: i64| {
-            if rise != 0 {
-                jumps.push(Jump { at_wh, rise });
-            }
-        };
+        self.add_sales(step, jumps);
+        self.add_purchases(step, vary, taken, jumps);
+    }
 
-        // A surplus goes to the owner's buyers first, and saves what they would have paid.
+    /// A surplus goes to the owner's buyers first, and saves what they would have paid.
+    fn add_sales(&self, step: usize, jumps: &mut Vec<Jump>) {
+        let own = self.tariffs.of(self.owner, step);
         let mut sold = 0;
         let mut sell = |energy: i64, worth: i64| {
             if energy > 0 {
-                jump(-sold, own.sell - worth);
+                add_jump(jumps, -sold, own.sell - worth);
                 sold += energy;
-                jump(-sold, worth - own.sell);
+                add_jump(jumps, -sold, worth - own.sell);
             }
         };
+
         for index in &self.claims.parties[self.owner].sales {
             let deal = &self.claims.deals[*index];
             if deal.contract.kind == Kind::Firm {
+                // It delivers anyway, so the surplus saves the owner's own purchase from its supplier.
                 sell(deal.caps[step].into(), own.buy);
                 continue;
             }
+
             let buyer = self.tariffs.of(deal.contract.buyer, step);
             let charges = self.tariffs.charges(deal, step);
             sell(deal.claims[step].into(), buyer.buy - charges);
+            // The buyer sells to its supplier what it gets without needing it.
             if deal.contract.kind != Kind::Matched {
                 sell((deal.caps[step] - deal.claims[step]).into(), buyer.sell - charges);
             }
         }
+    }
 
-        // A need is met by the owner's sellers first, and costs what that energy would have earned.
+    /// A need is met by the owner's sellers first, and costs what that energy would have earned.
+    fn add_purchases(
+        &self,
+        step: usize,
+        vary: impl Fn(i64) -> i64,
+        taken: &mut [i64],
+        jumps: &mut Vec<Jump>,
+    ) {
+        let own = self.tariffs.of(self.owner, step);
         let mut bought = 0;
         let mut last_cost = own.sell;
         for deal in self.purchases() {
@@ -194,15 +202,17 @@ impl TurnPrices<'_> {
                 continue;
             }
 
+            // Only a matched agreement delivers more for a higher need. What the others deliver, the owner
+            // would otherwise have sold.
             let cost = match deal.contract.kind {
                 Kind::Matched => self.tariffs.of(seller, step).sell + self.tariffs.charges(deal, step),
                 Kind::Firm | Kind::AsProduced | Kind::Remainder => own.sell,
             };
-            jump(bought, cost - last_cost);
+            add_jump(jumps, bought, cost - last_cost);
             bought += energy;
             last_cost = cost;
         }
-        jump(bought, own.buy - last_cost);
+        add_jump(jumps, bought, own.buy - last_cost);
 
         for deal in self.purchases() {
             taken[deal.contract.seller] = 0;
@@ -213,8 +223,9 @@ impl TurnPrices<'_> {
     fn add_limits(&self, step: usize, root: &Root, shift_wh: i64, first: usize, jumps: &mut Vec<Jump>) {
         let own = self.tariffs.of(self.owner, step);
         let load = self.claims.parties[self.owner].load[step];
-        let [low, high] =
-            root.room[step].map(|room| load + shift_wh + room.clamp(-UNREACHABLE_WH, UNREACHABLE_WH));
+        let load_at = |change_wh: i64| load + shift_wh + change_wh.clamp(-UNREACHABLE_WH, UNREACHABLE_WH);
+        let low = load_at(root.room[step].min_wh);
+        let high = load_at(root.room[step].max_wh);
 
         for jump in &mut jumps[first..] {
             jump.at_wh = jump.at_wh.clamp(low, high);
@@ -226,6 +237,30 @@ impl TurnPrices<'_> {
         jumps.push(Jump {
             at_wh: high,
             rise: root.lost_load_price - own.buy,
+        });
+    }
+}
+
+fn add_jump(jumps: &mut Vec<Jump>, at_wh: i64, rise: i64) {
+    if rise != 0 {
+        jumps.push(Jump { at_wh, rise });
+    }
+}
+
+/// Lists the mean levels of `parts` price curves, which all begin at `lowest`. `jumps` has the jumps of all
+/// of them, sorted.
+fn add_levels(lowest: i64, jumps: &[Jump], parts: i64, levels: &mut Vec<Level>) {
+    levels.push(Level {
+        from: -UNREACHABLE_WH,
+        price: lowest,
+    });
+
+    let mut sum = lowest * parts;
+    for same_load in jumps.chunk_by(|jump, next| jump.at_wh == next.at_wh) {
+        sum += same_load.iter().map(|jump| jump.rise).sum::<i64>();
+        levels.push(Level {
+            from: same_load[0].at_wh,
+            price: sum / parts,
         });
     }
 }

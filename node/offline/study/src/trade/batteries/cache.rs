@@ -1,0 +1,69 @@
+//! Keeps the latest plan, so that variants with the same batteries don't each plan them again.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::{Plan, planning};
+use crate::CommunityError;
+use crate::input::community::Model;
+use crate::input::community::lines::Tree;
+use crate::input::meter_values::MeterValues;
+use crate::input::tariff::PriceTable;
+use crate::input::timeline::Timeline;
+
+/// The latest plan, which the next variant uses if it differs only in how members trade.
+#[derive(Default)]
+pub(in crate::trade) struct LastPlan {
+    /// Each plan is kept with the variant that it was made for.
+    unlimited: Mutex<Option<(Model, Arc<Plan>)>>,
+    limited: Mutex<Option<(Model, Arc<Plan>)>>,
+}
+
+impl LastPlan {
+    /// Returns the plan of a community's batteries, before any lines act.
+    pub(in crate::trade) fn of(
+        &self,
+        community: &Model,
+        values: &MeterValues,
+        prices: &PriceTable,
+    ) -> Result<Arc<Plan>, CommunityError> {
+        if community.batteries.is_empty() {
+            return Ok(Arc::default());
+        }
+
+        let mut last = self.unlimited.lock().unwrap_or_else(PoisonError::into_inner);
+        let fits = |(other, _): &(Model, _)| {
+            other.is_same_without_trading_and_lines(community)
+                && other.member_terms().eq(community.member_terms())
+                && planning::reach(other) == planning::reach(community)
+        };
+
+        // A plan that doesn't fit is freed before the next is made.
+        let plan = match last.take().filter(fits) {
+            Some((_, plan)) => plan,
+            None => Arc::new(planning::plan(community, values, prices)?),
+        };
+        *last = Some((community.clone(), Arc::clone(&plan)));
+        Ok(plan)
+    }
+
+    /// Returns what the community's lines make of a plan.
+    pub(in crate::trade) fn within(
+        &self,
+        tree: Tree,
+        unlimited: Arc<Plan>,
+        community: &Model,
+        values: &MeterValues,
+        timeline: &Timeline,
+    ) -> Result<Arc<Plan>, CommunityError> {
+        let mut last = self.limited.lock().unwrap_or_else(PoisonError::into_inner);
+        let fits = |(other, plan): &(Model, Arc<Plan>)| {
+            other.is_same_without_trading(community) && plan.is_made_of(&unlimited)
+        };
+        let plan = match last.take().filter(fits) {
+            Some((_, plan)) => plan,
+            None => Arc::new(Plan::within(tree, unlimited, community, values, timeline)?),
+        };
+        *last = Some((community.clone(), Arc::clone(&plan)));
+        Ok(plan)
+    }
+}
