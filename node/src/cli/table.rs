@@ -4,15 +4,7 @@ pub(in crate::cli) use proofs::table::render;
 
 /// Formats an integer with a space every three digits: 1 234 567.
 pub(in crate::cli) fn thousands(number: i128) -> String {
-    let digits = number.unsigned_abs().to_string();
-    let mut text = String::new();
-    for (position, digit) in digits.chars().enumerate() {
-        if position > 0 && (digits.len() - position).is_multiple_of(3) {
-            text.push(' ');
-        }
-        text.push(digit);
-    }
-    if number < 0 { format!("-{text}") } else { text }
+    formatting::grouped(number, ' ')
 }
 
 /// Formats watt-hours as whole kilowatt-hours, without the unit.

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use formatting::counted;
 use serde_json::Value;
 
 use super::costs::{Costs, MemberCosts};
@@ -65,10 +66,6 @@ pub(super) fn signed(number: String) -> String {
     } else {
         format!("+{number}")
     }
-}
-
-fn counted(n: u64, noun: &str) -> String {
-    format!("{n} {noun}{}", if n == 1 { "" } else { "s" })
 }
 
 /// Describes what was simulated.

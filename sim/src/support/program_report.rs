@@ -51,13 +51,9 @@ impl fmt::Display for ProgramReport {
             None => "killed".to_owned(),
         };
         let name = &self.name;
-        let requests = self.requests;
+        let requests = formatting::counted(self.requests, "request");
         let ended = seconds(self.ended_ms);
-        let plural = if requests == 1 { "" } else { "s" };
-        write!(
-            f,
-            "Program `{name}`: {requests} request{plural}, {ending} at {ended}"
-        )?;
+        write!(f, "Program `{name}`: {requests}, {ending} at {ended}")?;
         let omitted = self.output.len().saturating_sub(SHOWN_LINES);
         if omitted > 0 {
             write!(f, "\n  ({omitted} earlier lines are only in --json)")?;

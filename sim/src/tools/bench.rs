@@ -102,9 +102,8 @@ impl fmt::Display for Speed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             f,
-            "{} client{}: {:.1} virtual seconds per second ({:.1} in {:.1} s)",
-            self.clients,
-            if self.clients == 1 { "" } else { "s" },
+            "{}: {:.1} virtual seconds per second ({:.1} in {:.1} s)",
+            formatting::counted(self.clients, "client"),
             self.speed,
             self.virtual_s,
             self.wall_s

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use formatting::short_decimal;
 use server::base::quantity;
 
 use crate::faults::scaled;
@@ -46,20 +47,9 @@ pub(crate) fn rounded(millionths: i64, places: u32) -> i64 {
     millionths.signum() * ((millionths.abs() + unit / 2) / unit * unit)
 }
 
-/// Formats a number whose last `digits` are decimals, without trailing zeros beyond `min_places`.
-pub(crate) fn exact(value: i64, digits: u32, min_places: usize) -> String {
-    let unit = 10_u64.pow(digits);
-    let sign = if value < 0 { "-" } else { "" };
-    let whole = value.unsigned_abs() / unit;
-    let fraction = format!("{:01$}", value.unsigned_abs() % unit, digits as usize);
-
-    let text = format!("{sign}{whole}.{:0<min_places$}", fraction.trim_end_matches('0'));
-    text.trim_end_matches('.').to_owned()
-}
-
 /// Formats millionths of the currency.
 pub(crate) fn money(millionths: i64) -> String {
-    exact(millionths, 6, 2)
+    short_decimal(millionths, 6, 2)
 }
 
 #[cfg(test)]
@@ -80,6 +70,5 @@ mod tests {
             [4_999, 5_000, -5_000].map(|amount| rounded(amount, 2)),
             [0, 10_000, -10_000]
         );
-        assert_eq!(exact(200_000, 4, 0), "20");
     }
 }

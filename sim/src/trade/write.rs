@@ -1,9 +1,9 @@
 //! Writes a trade as the keys of a scenario file.
 
+use formatting::short_decimal;
 use serde_json::json;
 use toml::Value;
 
-use super::amounts::exact;
 use super::{Change, ChangeKind, Meter, Ppa, Trade, Values};
 use crate::faults::duration::duration;
 
@@ -88,7 +88,7 @@ fn energy_field(wh: i64) -> String {
 }
 
 fn price_field(price: i64) -> String {
-    format!("price = \"{}ct\"", exact(price, 4, 0))
+    format!("price = \"{}ct\"", short_decimal(price, 4, 0))
 }
 
 fn quoted(text: &str) -> Value {

@@ -1,5 +1,7 @@
 //! The arithmetic of prices, VAT and fees, which studies and billing runs have in common.
 
+#[doc(hidden)]
+pub use formatting::decimal;
 use std::ops::Range;
 
 use jiff::civil::Date;
@@ -38,18 +40,6 @@ pub fn scale(amount: i64, factor: i64) -> i64 {
     }
     let scaled = divide(i128::from(amount) * i128::from(factor), WHOLE.into());
     scaled.clamp((-i64::MAX).into(), i64::MAX.into()) as i64
-}
-
-/// Formats `units` × 10^-`places` exactly, with `places` decimals.
-#[doc(hidden)]
-pub fn decimal(units: i128, places: u32) -> String {
-    let sign = if units < 0 { "-" } else { "" };
-    let places = places as usize;
-    let mut text = format!("{sign}{:01$}", units.unsigned_abs(), places + 1);
-    if places > 0 {
-        text.insert(text.len() - places, '.');
-    }
-    text
 }
 
 /// Returns `amount × part / whole`, rounded towards zero.
@@ -194,19 +184,5 @@ impl Position {
         let value = |energy, price| i128::from(cost(energy, price));
         self.amount + value(from_grid, prices.buy) - value(to_grid, prices.sell)
             + value(self.bought - self.fee_paid, prices.within)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn decimals_keep_their_sign_and_zeros() {
-        let cases = [(0, 2), (-5, 3), (1_200, 2), (-7, 0), (i64::MIN.into(), 6)];
-        assert_eq!(
-            cases.map(|(units, places)| decimal(units, places)),
-            ["0.00", "-0.005", "12.00", "-7", "-9223372036854.775808"]
-        );
     }
 }

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use formatting::abridged_list;
+
 use crate::details::{Details, NetFlow, ratio};
 use crate::input::community::terms::Ppa;
 use crate::input::community::timed::Pricing;
 use crate::input::community::{Delivery, Model, SharingPrice};
-use crate::input::error::abbreviate;
 use crate::input::price_rule::PriceRule;
 use crate::trade::{self, Inputs};
 use crate::{Account, Community, CommunityError, Error, Outcome, Study, indicators};
@@ -340,7 +341,7 @@ impl Assessment<'_> {
         }
         affected
             .iter()
-            .map(|(warning, names)| format!("{}: {warning}", abbreviate(names, 3)))
+            .map(|(warning, names)| format!("{}: {warning}", abridged_list(names, 3)))
             .chain(self.sellers_without_surplus(range.clone()))
             .chain(self.unbacked_trades(range))
             .collect()
@@ -370,8 +371,8 @@ impl Assessment<'_> {
         Some(format!(
             "{}: PPAs deliver nothing {}, because the seller never has a surplus of its own. Unlike a cluster, a study doesn't resell \
              what a member buys; name the producer as the seller, or check the seller's meters",
-            abbreviate(&names, 3),
-            abbreviate(&parties, 10)
+            abridged_list(&names, 3),
+            abridged_list(&parties, 10)
         ))
     }
 
@@ -385,7 +386,7 @@ impl Assessment<'_> {
         Some(format!(
             "{}: purchases and sales that no meter backs are settled as imbalance: {energy} Wh in {:?}, first for {} at {}. \
              If that is not intended, check who sells and who buys, the times and the unit",
-            abbreviate(&names, 3),
+            abridged_list(&names, 3),
             worst.name,
             worst.community.member[member].name,
             meters::Clock::of(worst.community.time_zone.as_deref()).moment(epoch)

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::read::GzEncoder;
 
+use crate::cli::support::drafts;
 use crate::cli::support::input_limit::InputLimit;
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Format, Proof};
@@ -45,10 +46,6 @@ impl Output {
         let read =
             File::open(&self.path).and_then(|file| file.take(heading.len() as u64).read_to_end(&mut start));
         read.is_err() || !heading.as_bytes().starts_with(&start)
-    }
-
-    fn partial(&self) -> PathBuf {
-        with_ending(&self.path, ".partial")
     }
 
     fn failure(&self, why: impl Display) -> Failure {
@@ -143,19 +140,8 @@ fn equivalents(path: &Path, bill: &Bill, limit: InputLimit) -> Option<[Vec<u8>; 
 
 /// Writes under temporary names first, so that a full disk doesn't leave a mix of two bills.
 fn write_all(outputs: &[Output]) -> Result<(), Failure> {
-    for output in outputs {
-        if let Err(why) = fs::write(output.partial(), &output.content) {
-            for written in outputs {
-                let _ = fs::remove_file(written.partial());
-            }
-            return Err(output.failure(why));
-        }
-    }
-
-    for output in outputs {
-        fs::rename(output.partial(), &output.path).map_err(|why| output.failure(why))?;
-    }
-    Ok(())
+    let files = Vec::from_iter(outputs.iter().map(|output| (&*output.path, &*output.content)));
+    drafts::write_together(&files).map_err(|(path, why)| Failure::Usage(format!("{}: {why}", path.display())))
 }
 
 /// Where the plain and the packed proof of this name belong.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use billing::money::decimal;
+use formatting::short_decimal;
 use protocol::id_text::quoted_id;
 use protocol::request::balancing::Metered;
 use protocol::response::books::contract::ContractFields;
@@ -172,12 +172,8 @@ impl Side {
         let mut corrections = Vec::new();
         for (label, total) in &wrong {
             let zero = format!("--{} 0kWh", self.wrong_flow);
-            let kwh = decimal(-i128::from(**total), 3);
-            let right = format!(
-                "--{} {}kWh",
-                self.right_flow,
-                kwh.trim_end_matches('0').trim_end_matches('.')
-            );
+            let kwh = short_decimal(-i128::from(**total), 3, 0);
+            let right = format!("--{} {kwh}kWh", self.right_flow);
 
             if wrong.len() == 1 && *label == self.wrong_label {
                 corrections.push(zero);

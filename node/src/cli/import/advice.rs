@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use formatting::abridged_list;
+
 use super::window::Window;
 use crate::cli::printed_commands::shell_option;
 use crate::cli::support::seal_right;
@@ -37,7 +39,7 @@ impl LateMeters {
             "note: {} quarter-hours had been sealed without {}, so they had to be corrected. It is faster, and takes less disk space, to \
              seal once: give all files to one import with --seal, or import them without it and then {}",
             thousands(self.epochs.len() as i128),
-            list(self.meters.iter()),
+            abridged_list(self.meters.iter(), MAX_NAMED),
             seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?)
         ))
     }
@@ -55,8 +57,11 @@ pub(super) fn labels(window: &Window) -> String {
 
     let labels = meters
         .iter()
-        .map(|(label, meters)| format!("{label:?} ({})", list(meters.iter())));
-    format!("labels of the files' values: {}", list(labels))
+        .map(|(label, meters)| format!("{label:?} ({})", abridged_list(meters.iter(), MAX_NAMED)));
+    format!(
+        "labels of the files' values: {}",
+        abridged_list(labels, MAX_NAMED)
+    )
 }
 
 /// Says that an import doesn't replace all that these meters had. `None` without any meter.
@@ -66,15 +71,6 @@ pub(super) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
     Some(format!(
         "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `gridseal import {clear} --from DAY \
          --to DAY --zone ZONE` for its whole period, and then import all right files of that period",
-        list(meters.iter())
+        abridged_list(meters.iter(), MAX_NAMED)
     ))
-}
-
-fn list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
-    let more = items.len().saturating_sub(MAX_NAMED);
-    let named = Vec::from_iter(items.take(MAX_NAMED).map(|item| item.to_string())).join(", ");
-    if more == 0 {
-        return named;
-    }
-    format!("{named} and {more} more")
 }

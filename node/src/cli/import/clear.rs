@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use clap::{ArgGroup, Args};
+use formatting::plural;
 use meters::{Clock, EPOCH_SECONDS};
 use protocol::id_text::quoted_id;
 use serde_json::json;
@@ -217,8 +218,7 @@ impl Request<'_> {
 }
 
 fn values(count: u64) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{} value{plural}", thousands(count.into()))
+    format!("{} value{}", thousands(count.into()), plural(count))
 }
 
 /// Whether a total is cleared, or why it is kept.

@@ -6,6 +6,7 @@ use super::fitness::invalid;
 use super::history::{Claim, History, Page, has_fee};
 use super::letterhead;
 use crate::cli::Failure;
+use formatting::list;
 use server::bill::Proof;
 use server::bill::ppa_invoice::{self, Letterhead, Supply};
 
@@ -101,8 +102,4 @@ pub(super) fn idle_warning(supply: &Supply, letterhead: &Letterhead) -> Option<S
         "{buyer} owes the fee, but got no energy from {seller} in this period. If it has no PPA with {seller}, \
          remove its `monthly_fee` from the letterhead"
     ))
-}
-
-pub(super) fn list(assets: &BTreeSet<String>) -> String {
-    Vec::from_iter(assets.iter().map(String::as_str)).join(", ")
 }

@@ -288,7 +288,7 @@ fn report_others(
     if !waiting.is_empty() {
         text::note(&format!(
             "note: later bills count this one as sent to all buyers, so these need an invoice from it too: {}",
-            customers::list(&waiting)
+            formatting::list(&waiting)
         ));
     }
     Ok(())

@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::history::Page;
+use crate::cli::support::drafts::{self, PARTIAL};
 use crate::cli::support::input_limit::{InputLimit, read_unpacked};
 use crate::cli::support::local_nodes::at;
 use crate::cli::{Failure, text};
@@ -14,9 +15,6 @@ use server::bill::ppa_invoice::{Invoice, is_page};
 
 /// A page names its format within this many bytes.
 const START_BYTES: u64 = 16 << 10;
-
-/// The ending of a page that is still being written.
-const PARTIAL: &str = "partial";
 
 /// The folder in which a file lies; `None` for standard input.
 pub(super) fn folder_of(file: &Path) -> Option<&Path> {
@@ -111,10 +109,5 @@ pub(super) fn save(path: &Path, page: &str, force: bool) -> Result<(), Failure> 
         }
     }
 
-    let partial = path.with_added_extension(PARTIAL);
-    let written = fs::write(&partial, page).and_then(|()| fs::rename(&partial, path));
-    if written.is_err() {
-        let _ = fs::remove_file(&partial);
-    }
-    written.map_err(at(path))
+    drafts::write_together(&[(path, page.as_bytes())]).map_err(|(_, why)| at(path)(why))
 }

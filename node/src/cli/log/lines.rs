@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use formatting::{list, plural};
 use ledger::crypto::jws::base64url;
 use ledger::{Action, Applied, Body, Digest, Event, Ledger, Outcome, PublicKey, Role, Timestamp};
 use raft::Payload;
@@ -222,11 +223,7 @@ fn signatures(applied: &Applied) -> String {
 }
 
 fn numbered(noun: &str, numbers: &BTreeSet<u64>) -> String {
-    let plural = if numbers.len() == 1 { "" } else { "s" };
-    format!(
-        "{noun}{plural} {}",
-        Vec::from_iter(numbers.iter().map(u64::to_string)).join(", ")
-    )
+    format!("{noun}{} {}", plural(numbers.len()), list(numbers))
 }
 
 /// The ledger has no names of people, so a key is described by its beginning and its main role at the time.

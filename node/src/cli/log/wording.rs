@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use formatting::counted;
 use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 use ledger::market::Cleared;
@@ -348,10 +349,6 @@ impl<'a> Batch<'a> {
         let (first, last) = self.epochs.unwrap_or((epoch, epoch));
         self.epochs = Some((first.min(epoch), last.max(epoch)));
     }
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// An id, quoted unless it is one plain word, so that it can't imitate the sentence around it.

@@ -11,6 +11,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use server::cluster::restored::State;
 
+use crate::cli::support::drafts;
+
 const STAMP: &str = "location";
 /// The paths that a running node needs. Archive files are not among them, because they can be fetched again.
 const ESSENTIAL: [&str; 5] = ["lock", "log", "peers", "signed/last", "snapshot"];
@@ -52,9 +54,7 @@ pub(super) fn stamp(disk: &Path) -> io::Result<()> {
     let draft = disk.join(format!("{STAMP}.draft"));
     let mut file = File::create(&draft)?;
     file.write_all(fingerprint(&file.metadata()?).as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&draft, disk.join(STAMP))?;
-    File::open(disk)?.sync_all()
+    drafts::commit(&file, &draft, &disk.join(STAMP))
 }
 
 /// Completes, with the reason, when the files of a running node have been deleted, moved or replaced.

@@ -1,10 +1,11 @@
 //! Tells which PPAs are served before a new one, and how to change that.
 
+use formatting::abridged_list;
 use protocol::response::books::ppa::Ppa;
 
 use super::order::{self, later_orders, ranked, split_pool};
 use super::session::Session;
-use super::wording::{how_to_replace, names, say};
+use super::wording::{how_to_replace, say};
 use crate::cli::printed_commands::quoted;
 
 /// The maximum number of PPAs that a sentence names.
@@ -124,11 +125,7 @@ fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) ->
 }
 
 fn listed(ppas: &[&Ppa]) -> String {
-    let named = names(ppas.iter().take(MAX_NAMED).map(|ppa| ppa.id()));
-    if ppas.len() > MAX_NAMED {
-        return format!("{named} and {} more", ppas.len() - MAX_NAMED);
-    }
-    named
+    abridged_list(ppas.iter().map(|ppa| quoted(ppa.id())), MAX_NAMED)
 }
 
 /// Whether the two have the same seller or the same buyer at some time.

@@ -1,6 +1,6 @@
 //! Ids and figures as users write them.
 
-use billing::money::decimal;
+use formatting::{list, short_decimal};
 use ledger::ContractId;
 use protocol::input::ids::normalized;
 
@@ -16,23 +16,16 @@ pub(in crate::cli) fn id(text: &str) -> Result<String, String> {
     }
 }
 
-fn trimmed(units: i128, places: u32) -> String {
-    decimal(units, places)
-        .trim_end_matches('0')
-        .trim_end_matches('.')
-        .to_owned()
-}
-
 pub(in crate::cli) fn kwh(watt_hours: impl Into<i128>) -> String {
-    trimmed(watt_hours.into(), 3) + " kWh"
+    short_decimal(watt_hours, 3, 0) + " kWh"
 }
 
 pub(in crate::cli) fn cents(millionths: i64) -> String {
-    trimmed(millionths.into(), 4) + " ct"
+    short_decimal(millionths, 4, 0) + " ct"
 }
 
 pub(super) fn names<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
-    ids.into_iter().map(quoted).collect::<Vec<_>>().join(", ")
+    list(ids.into_iter().map(quoted))
 }
 
 /// How to correct a term that no version can change.

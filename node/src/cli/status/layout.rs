@@ -1,6 +1,7 @@
 //! The table of `gridseal status`, which continues in further tables so that it fits a terminal.
 
 use billing::money::decimal;
+use formatting::counted;
 use protocol::response::node::status::{Actors, Status};
 
 use super::causes::Causes;
@@ -103,14 +104,13 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
 fn actors(actors: Actors) -> String {
     let seals = actors.seals;
     let clearings = actors.clearings;
-    let count = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
     let result = match actors.mismatch_at {
         Some(index) => format!(", MISMATCH at {index}"),
         None if (seals, clearings) == (0, 0) => String::new(),
         None => ", matched".to_owned(),
     };
-    let seals = count(seals, "seal");
-    let clearings = count(clearings, "clearing");
+    let seals = counted(seals, "seal");
+    let clearings = counted(clearings, "clearing");
     format!("{seals}, {clearings}, lag {}{result}", actors.lag)
 }
 

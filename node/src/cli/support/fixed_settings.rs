@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use formatting::counted;
 use ledger::Genesis;
 use meters::EPOCH_SECONDS;
 
@@ -109,10 +110,7 @@ fn duration(ms: u64) -> String {
     let units = [(3_600_000, "hour"), (60_000, "minute"), (1_000, "second")];
     let fitting = units.into_iter().find(|(length, _)| ms.is_multiple_of(*length));
     let (length, unit) = fitting.unwrap_or((1, "millisecond"));
-    match ms / length {
-        1 => format!("1 {unit}"),
-        count => format!("{count} {unit}s"),
-    }
+    counted(ms / length, unit)
 }
 
 /// Why no node of this genesis would start with this cluster file, as a clause about the genesis's cluster.

@@ -7,6 +7,7 @@ pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod dial_out;
 pub(super) mod disk_source;
+pub(super) mod drafts;
 pub(super) mod epoch_clock;
 pub(super) mod fixed_settings;
 pub(super) mod held;

@@ -1,5 +1,7 @@
 //! Refusals: the reasons for which an action is rejected, one variant each. A refused action changes nothing.
 
+use formatting::list;
+
 use crate::base::canonical::canonical_enum;
 use crate::base::id::NodeId;
 use crate::base::units::{Epoch, Timestamp, Wh};
@@ -647,8 +649,4 @@ fn shell_word(id: &AssetId) -> String {
 
 fn numbers(nodes: &[NodeId]) -> String {
     nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
-}
-
-fn list(assets: &[AssetId]) -> String {
-    assets.iter().map(AssetId::as_str).collect::<Vec<_>>().join(", ")
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use billing::money::decimal;
+use formatting::counted;
 use ledger::Envelope;
 use ledger::crypto::jws::base64url;
 use ledger::query::trust::Trust;
@@ -170,10 +171,8 @@ impl Bill {
 
     /// The reason why the bill is not final; `None` if it is.
     pub fn why_not_final(&self) -> Option<String> {
-        let reason = |(remark, count): (Remark, u64)| {
-            let plural = if count == 1 { "" } else { "s" };
-            format!("{} ({count} epoch{plural})", remark.reason())
-        };
+        let reason =
+            |(remark, count): (Remark, u64)| format!("{} ({})", remark.reason(), counted(count, "epoch"));
         let mut reasons: Vec<String> = self.unfinished().into_iter().map(reason).collect();
         if reasons.is_empty() {
             return None;

@@ -78,9 +78,11 @@ fn gave_way(node: NodeId, reason: Reason) -> String {
 }
 
 fn list(nodes: &BTreeSet<NodeId>) -> String {
-    let noun = if nodes.len() == 1 { "node" } else { "nodes" };
-    let ids = Vec::from_iter(nodes.iter().map(NodeId::to_string));
-    format!("{noun} {}", ids.join(", "))
+    format!(
+        "node{} {}",
+        formatting::plural(nodes.len()),
+        formatting::list(nodes)
+    )
 }
 
 #[cfg(test)]

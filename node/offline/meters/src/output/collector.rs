@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use formatting::counted;
 use jiff::tz::TimeZone;
 
 use crate::base::decision::Reason;
@@ -341,8 +342,7 @@ impl<'a> Collector<'a> {
 
     pub(crate) fn finish(mut self, report: &mut Report) {
         if self.repeated > 0 {
-            let plural = if self.repeated == 1 { "" } else { "s" };
-            let what = format!("{} repeated value{plural}", self.repeated);
+            let what = counted(self.repeated, "repeated value");
             report.skip(Reason::Proved, what, "identical to an earlier row");
         }
         let mut meters = std::collections::BTreeSet::new();

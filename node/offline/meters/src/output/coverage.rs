@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use formatting::counted;
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
@@ -308,9 +309,9 @@ impl Clock {
         if gaps.len() > NAMED {
             spans.push(format!("and {} more times", gaps.len() - NAMED));
         }
-        let plural = if count == 1 { "" } else { "s" };
         format!(
-            "{whose}: {count} quarter-hour{plural} missing, {}",
+            "{whose}: {} missing, {}",
+            counted(count, "quarter-hour"),
             spans.join(", ")
         )
     }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use formatting::{counted, grouped, plural};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -88,12 +89,7 @@ impl fmt::Display for Summary {
         if !self.pair.is_empty() {
             write!(f, " ({})", self.pair)?;
         }
-        write!(
-            f,
-            ", {} meter{}",
-            self.meters,
-            if self.meters == 1 { "" } else { "s" }
-        )?;
+        write!(f, ", {}", counted(self.meters, "meter"))?;
         if let Some(name) = &self.called {
             write!(f, " ({name}, after the file)")?;
         }
@@ -116,24 +112,15 @@ impl fmt::Display for Summary {
                 }
             }
         }
-        let plural = if self.values == 1 { "" } else { "s" };
-        write!(f, ", {} value{plural}", grouped(self.values))?;
+        write!(
+            f,
+            ", {} value{}",
+            grouped(self.values.into(), ','),
+            plural(self.values)
+        )?;
         if self.estimated > 0 {
-            write!(f, " ({} estimated)", grouped(self.estimated))?;
+            write!(f, " ({} estimated)", grouped(self.estimated.into(), ','))?;
         }
         Ok(())
     }
-}
-
-/// `2,980`
-fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }

@@ -117,15 +117,6 @@ impl CommunityError {
 
 impl std::error::Error for CommunityError {}
 
-/// Lists the first `most` ids and counts the rest.
-pub(crate) fn abbreviate(ids: &[&str], most: usize) -> String {
-    let named = ids[..ids.len().min(most)].join(", ");
-    match ids.len().saturating_sub(most) {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    }
-}
-
 /// Returns where the value of a dotted key begins, or else the innermost table or list on the way to it.
 fn position(text: &str, key: &str) -> Option<usize> {
     let file = DeValue::Table(DeTable::parse(text).ok()?.into_inner());

@@ -5,12 +5,12 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use formatting::abridged_list;
 use meters::{Clock, Coverage};
 
 use crate::input::community::Model;
 use crate::input::community::terms::MemberModel;
 use crate::input::deduplication::Deduplicator;
-use crate::input::error::abbreviate;
 use crate::input::meter_values::{self, MeterValues};
 use crate::input::served_meters::{self, Demand};
 use crate::input::timeline::Timeline;
@@ -206,7 +206,7 @@ impl MeterTable {
         values.add_warnings(&assignment.warnings);
         if !unassigned.is_empty() {
             let ids: Vec<&str> = unassigned.into_iter().collect();
-            let ids = abbreviate(&ids, 5);
+            let ids = abridged_list(&ids, 5);
             values.add_warnings(&[format!("meters that belong to no member: {ids}")]);
         }
         values.load_series(community, folder)?;
@@ -255,7 +255,7 @@ impl MeterTable {
         let ids: Vec<&str> = self.ids.iter().map(String::as_str).collect();
         let message = format!(
             "the table of meter values has no rows for {member}'s meter {id}; `meters` must list its ids: {}",
-            abbreviate(&ids, NAMED)
+            abridged_list(&ids, NAMED)
         );
         CommunityError::about(id, message)
     }

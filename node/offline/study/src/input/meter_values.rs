@@ -5,13 +5,13 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use formatting::abridged_list;
 use meters::{Clock, CounterEnds, Coverage, Seams};
 
 use crate::input::community::Model;
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::terms::MemberModel;
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
-use crate::input::error::abbreviate;
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
@@ -161,7 +161,7 @@ impl MeterValues {
             } else {
                 "meters belong"
             };
-            let ids = abbreviate(&unassigned, 5);
+            let ids = abridged_list(&unassigned, 5);
             let note = format!("{} {belong} to no member: {ids}", unassigned.len());
             values.notes.push(note);
         }
@@ -204,7 +204,7 @@ impl MeterValues {
         let warning = format!(
             "values of {} were spread evenly over a day or more, so trades and savings may be far off: a solar roof then feeds in all \
              night. Use files with hours or quarter-hours",
-            abbreviate(&Vec::from_iter(affected.iter().map(String::as_str)), NAMED)
+            abridged_list(&Vec::from_iter(affected.iter().map(String::as_str)), NAMED)
         );
         self.notes.push(format!("warning: {warning}"));
         self.spread_warning = Some(warning);
@@ -505,7 +505,7 @@ fn unknown_meter(
     let message = format!(
         "no file has values for {}'s meter {meter}; `meters` must list ids from the files: {}",
         member.name,
-        abbreviate(&ids, NAMED)
+        abridged_list(&ids, NAMED)
     );
     CommunityError::about(meter, message)
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use formatting::abridged_list;
 use meters::Clock;
 
 use crate::CommunityError;
 use crate::input::community::flexible::FlexibleLoad;
-use crate::input::error::abbreviate;
 
 /// The most meter ids that a message lists.
 const NAMED: usize = 20;
@@ -74,6 +74,6 @@ pub(super) fn unknown(load: &FlexibleLoad, ids: &[&str]) -> CommunityError {
     load.block.error(format!(
         "there are no values for the meter {}; `serves` must name one of these ids: {}",
         load.meter,
-        abbreviate(ids, NAMED)
+        abridged_list(ids, NAMED)
     ))
 }

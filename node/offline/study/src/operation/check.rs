@@ -1,11 +1,11 @@
 //! What a community file must have, and must not have, to be operated.
 
+use formatting::abridged_list;
 use jiff::tz::TimeZone;
 
 use crate::input::community::Model;
 use crate::input::community::operation::OperationBlock;
 use crate::input::community::period::Period;
-use crate::input::error::abbreviate;
 use crate::input::quantity::{Factor, SUSPECT_PRICE_RATIO, WHOLE};
 use crate::input::timeline;
 use crate::{CommunityError, PriceRule, SharingPrice};
@@ -233,7 +233,7 @@ pub(super) fn warnings(community: &Model, terms: &billing::Terms) -> Vec<String>
     ];
     let lists = lists.iter().filter(|(names, _)| !names.is_empty());
     lists
-        .map(|(names, what)| format!("{what}: {}", abbreviate(names, NAMED)))
+        .map(|(names, what)| format!("{what}: {}", abridged_list(names, NAMED)))
         .collect()
 }
 

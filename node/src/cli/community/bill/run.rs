@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use billing::{Invoice, Month, Proof};
+use formatting::{counted, list};
 use jiff::civil::Date;
 use protocol::Call;
 use protocol::request::community;
@@ -36,11 +37,7 @@ pub(super) fn describe_days(meter: &MeterDays) -> String {
         _ => span[0].day.clone(),
     });
     let count: u32 = meter.days.iter().map(|day| day.epochs).sum();
-    let plural = if count == 1 { "" } else { "s" };
-    format!(
-        "{} ({count} quarter-hour{plural})",
-        spans.collect::<Vec<_>>().join(", ")
-    )
+    format!("{} ({})", list(spans), counted(count, "quarter-hour"))
 }
 
 /// The requests about one month. They stay with the node that answered last, which has computed the run.

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use billing::layout::Ids;
 use clap::Args;
+use formatting::abridged_list;
 use meters::{Clock, EPOCH_SECONDS, Layout};
 use protocol::request::cluster::Genesis;
 use study::Operation;
@@ -240,7 +241,7 @@ impl Community<'_> {
                 "not booked, because no member in {} has these meters: {}. For a new or exchanged meter, add it to its member's \
                  `meters`, run `gridseal community apply`, and import again",
                 self.file.display(),
-                list(meters)
+                abridged_list(meters, NAMED)
             )
         })
     }
@@ -265,7 +266,7 @@ impl Community<'_> {
             return Err(Failure::Refused(format!(
                 "the cluster lacks these meters of {}: {}; nothing was booked. Run `gridseal community apply` first",
                 self.file.display(),
-                list(&new)
+                abridged_list(&new, NAMED)
             )));
         }
         Ok(assets)
@@ -279,14 +280,7 @@ fn absent(spans: &Spans<'_>, present: &BTreeSet<&str>, period: &Range<u64>) -> O
         .iter()
         .filter(|(meter, spans)| !present.contains(*meter) && spans.iter().any(overlaps));
     let absent: Vec<&str> = absent.map(|(meter, _)| *meter).collect();
-    (!absent.is_empty()).then(|| format!("these files have no values of: {}", list(&absent)))
-}
-
-fn list(meters: &[&str]) -> String {
-    match meters.len().saturating_sub(NAMED) {
-        0 => meters.join(", "),
-        more => format!("{} and {more} more", meters[..NAMED].join(", ")),
-    }
+    (!absent.is_empty()).then(|| format!("these files have no values of: {}", abridged_list(&absent, NAMED)))
 }
 
 /// The first epoch that is too recent to be sealed.

@@ -346,7 +346,7 @@ impl<'a> Planner<'a> {
     pub(super) fn take_lines(&mut self) -> Vec<String> {
         let fates = std::mem::take(&mut self.fates);
         let line = |((fate, label), (count, energy)): (&(Fate, Arc<str>), &(u64, u64))| {
-            let plural = if *count == 1 { "" } else { "s" };
+            let plural = formatting::plural(*count);
             let [count, energy] = [count, energy].map(|number| thousands((*number).into()));
             let what = format!("label {label:?} in the ledger, {count} value{plural} ({energy} Wh):");
             match fate {

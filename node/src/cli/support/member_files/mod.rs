@@ -15,6 +15,7 @@ use serde::Deserialize;
 use toml::{Spanned, Value};
 
 pub(in crate::cli) use self::listening::{all_addresses, has_dns_name};
+use super::drafts;
 use super::local_nodes::at;
 use crate::cli::Failure;
 use server::base::config::{Cluster, Tls};
@@ -332,9 +333,7 @@ pub(in crate::cli) fn replace(path: &Path, text: &str) -> io::Result<()> {
         file.set_permissions(old.permissions())?;
     }
     file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&draft, &path)?;
-    fs::File::open(path.with_file_name(""))?.sync_all()
+    drafts::commit(&file, &draft, &path)
 }
 
 #[cfg(test)]

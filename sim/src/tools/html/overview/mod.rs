@@ -7,6 +7,8 @@ mod leaders;
 mod sealed;
 mod series;
 
+use formatting::short_decimal;
+
 use self::canvas::{Anchor, Canvas, GREY, LEFT, PURPLE, WIDTH, round_step, text_width};
 use self::gap::Gap;
 use self::sealed::Alarm;
@@ -17,7 +19,6 @@ use crate::faults::moments::Moments;
 use crate::faults::spans::Span;
 use crate::faults::timeline::EventKind;
 use crate::tools::findings::shortened;
-use crate::trade::amounts::exact;
 
 /// The height of the strip that names a fault.
 const STRIP_HEIGHT: f64 = 24.0;
@@ -146,7 +147,7 @@ fn in_seconds(end_ms: u64) -> Vec<(u64, String)> {
     let step_ms = round_step(end_ms, 16);
     let times_ms = (0..=end_ms / step_ms).map(|step| step * step_ms);
     times_ms
-        .map(|at_ms| (at_ms, format!("{} s", exact(at_ms.cast_signed(), 3, 0))))
+        .map(|at_ms| (at_ms, format!("{} s", short_decimal(at_ms, 3, 0))))
         .collect()
 }
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use checkers::wording::nodes;
+use formatting::short_decimal;
 
 use super::canvas::{Anchor, BLUE, Canvas, PURPLE, RED, RIGHT, label_width, round_step, swatch};
 use super::gap::Gap;
 use super::series::{Sample, Standing, plotted};
 use crate::tools::html::svg::{to_f64, tooltip};
-use crate::trade::amounts::exact;
 
 const HEIGHT: f64 = 220.0;
 const GREEN: &str = "#00704f";
@@ -58,7 +58,7 @@ impl Scale {
         } else {
             ("MWh", 6)
         };
-        format!("{} {unit}", exact(value.cast_signed(), digits, 0))
+        format!("{} {unit}", short_decimal(value, digits, 0))
     }
 }
 
@@ -174,7 +174,7 @@ fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap) {
 
         let text = format!(
             "caught up in {} s",
-            exact((fault.after_ms - fault.until_ms).cast_signed(), 3, 0)
+            short_decimal(fault.after_ms - fault.until_ms, 3, 0)
         );
         // Near the edge, the label moves to the left, and must stay below the other two.
         let fits_beside = canvas.x(fault.until_ms) + label_width(&text) <= RIGHT;

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use billing::{Correction, Entry, Invoice, Item, Line, Month, Vat};
+use formatting::short_decimal;
 use jiff::civil::Date;
 
 use super::{Letterhead, amount, kwh, money};
 use crate::bill::render::layout::{Block, row, table};
-use crate::bill::render::words::{day_range, short};
+use crate::bill::render::words::day_range;
 
 /// Whether a run has recorded the invoice.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,7 +29,7 @@ fn days(first: &str, last: &str) -> String {
 }
 
 fn percent(millionths: i64) -> String {
-    format!("{} %", short(millionths, 4, 0))
+    format!("{} %", short_decimal(millionths, 4, 0))
 }
 
 /// The period, the items and the total.
@@ -207,9 +208,9 @@ fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
     let price = if line.is_mean_price {
         // Rounds millionths to four decimals, with halves away from zero.
         let rounded = line.price / 100 + line.price % 100 / 50;
-        format!("on average {} per {unit}", short(rounded, 4, 4))
+        format!("on average {} per {unit}", short_decimal(rounded, 4, 4))
     } else {
-        format!("{} per {unit}", short(line.price, 6, decimals))
+        format!("{} per {unit}", short_decimal(line.price, 6, decimals))
     };
     [
         text,
@@ -295,7 +296,7 @@ pub(super) fn notes(invoice: &Invoice) -> Vec<Block> {
                 .map(|gap| days(&gap.first_day, &gap.last_day))
                 .collect();
             let meter = &of_meter[0].meter;
-            let plural = if count == 1 { "" } else { "s" };
+            let plural = formatting::plural(count);
             notes.push(format!(
                 "Values of your meter {meter} are {state}: {} ({count} quarter-hour{plural}).",
                 when.join(", ")

@@ -1,10 +1,10 @@
 //! All amounts of a run as tables (RFC 4180), for the bank and the books.
 
 use billing::{Amounts, Entry, Invoice, Item, Line, Month};
+use formatting::short_decimal;
 
 use super::{Letterhead, amount, kind, kwh};
 use crate::bill::render::csv::text;
-use crate::bill::render::words::short;
 
 /// A row for each invoice, and a last one for the community's account, with which each column of amounts adds up to zero.
 pub fn csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
@@ -138,7 +138,7 @@ fn rows(invoice: &Invoice) -> Vec<Row> {
             ..plain("line", invoice.month, line.amount, 0)
         }));
         rows.extend(invoice.vat.iter().map(|vat| Row {
-            line: ["", "", "", "", &short(vat.rate, 4, 0)].map(str::to_owned),
+            line: ["", "", "", "", &short_decimal(vat.rate, 4, 0)].map(str::to_owned),
             ..plain("vat", invoice.month, 0, vat.amount)
         }));
         rows.extend(
@@ -158,7 +158,7 @@ fn cells(line: &Line) -> [String; 5] {
     let item = serde_json::json!(line.item).as_str().map(str::to_owned);
     let partner = line.partner.as_deref().map(text);
     let energy = (line.item != Item::MonthlyFee).then(|| kwh(line.energy));
-    let price = Some(short(line.price, 6, 0));
-    let vat_percent = Some(short(line.vat_rate, 4, 0));
+    let price = Some(short_decimal(line.price, 6, 0));
+    let vat_percent = Some(short_decimal(line.vat_rate, 4, 0));
     [item, partner, energy, price, vat_percent].map(Option::unwrap_or_default)
 }

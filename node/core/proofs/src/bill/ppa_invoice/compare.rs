@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use billing::money::{CENT, decimal};
+use formatting::short_decimal;
 
 use super::supply::{Part, Sum, Supply};
 use crate::bill::check::Invalid;
 use crate::bill::invoice::kwh;
 use crate::bill::proof::Proof;
-use crate::bill::render::words::short;
 
 /// The first point on which an invoice and a proof disagree.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -111,12 +111,12 @@ impl Supply {
         };
 
         let describe = |sum: Option<&Sum>| match sum {
-            Some(sum) => format!("{} kWh for {}", kwh(sum.energy), short(sum.amount, 6, 2)),
+            Some(sum) => format!("{} kWh for {}", kwh(sum.energy), short_decimal(sum.amount, 6, 2)),
             None => "nothing".to_owned(),
         };
         Err(Box::new(Difference::Line {
             contract: (*contract).to_owned(),
-            price: short(*price, 6, 2),
+            price: short_decimal(*price, 6, 2),
             when: self.when(stated),
             stated: describe(stated_sums.get(key)),
             proved: describe(proved_sums.get(key)),

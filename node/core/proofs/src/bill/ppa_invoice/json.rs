@@ -1,12 +1,12 @@
 //! An invoice's amounts for a bookkeeping program. As in a bill, figures are exact decimal strings.
 
 use billing::money::decimal;
+use formatting::short_decimal;
 use serde_json::{Value, json};
 
 use super::amounts::{Amounts, Item, Subject};
 use super::{Invoice, Malformed};
 use crate::bill::invoice::kwh;
-use crate::bill::render::words::short;
 
 impl Invoice {
     pub fn to_json(&self) -> Result<Value, Malformed> {
@@ -23,7 +23,7 @@ impl Invoice {
             "currency": self.letterhead.currency,
             "lines": lines,
             "net": amounts.money(amounts.net),
-            "vatPercent": short(self.letterhead.vat_rate, 4, 0),
+            "vatPercent": short_decimal(self.letterhead.vat_rate, 4, 0),
             "vat": amounts.money(amounts.vat),
             "total": amounts.money(amounts.total),
         }))
@@ -51,7 +51,7 @@ impl Invoice {
         }
         json["exactAmount"] = json!(decimal(item.exact.into(), 6));
         json["amount"] = json!(amounts.money(item.amount));
-        json["vatPercent"] = json!(short(item.vat_rate, 4, 0));
+        json["vatPercent"] = json!(short_decimal(item.vat_rate, 4, 0));
         Ok(json)
     }
 }

@@ -1,5 +1,6 @@
 //! Writes an invoice as a page, and reads it back. Verifiers compare these bytes, so a change needs a new [`FORMAT`].
 
+use formatting::short_decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};
 
 use super::amounts::{Amounts, Item, Subject};
@@ -7,7 +8,6 @@ use super::{FORMAT, FORMAT_WITH_TWO_RATES, Invoice, Malformed};
 use crate::bill::invoice::kwh;
 use crate::bill::render::html::{HEAD, INVOICE_STYLE, elements, escape};
 use crate::bill::render::layout::{Block, row, table};
-use crate::bill::render::words::short;
 
 const FORMAT_TAG: &str = "<meta name=\"format\" content=\"";
 const INVOICE_TAG: &str = "<meta name=\"invoice\" content=\"";
@@ -118,14 +118,14 @@ impl Invoice {
         let mut rows = Vec::from_iter(amounts.items.iter().map(|item| self.item(item, amounts)));
         if self.has_two_rates() {
             for (cells, item) in rows.iter_mut().zip(&amounts.items) {
-                cells[0] += &format!(" (VAT of {} %)", short(item.vat_rate, 4, 0));
+                cells[0] += &format!(" (VAT of {} %)", short_decimal(item.vat_rate, 4, 0));
             }
         }
 
         let sum_row = |text: &str, units| row([text, "", "", &amounts.money(units)]);
         rows.push(sum_row("Net total", amounts.net));
         for tax in &amounts.taxes {
-            let mut text = format!("VAT of {} %", short(tax.rate, 4, 0));
+            let mut text = format!("VAT of {} %", short_decimal(tax.rate, 4, 0));
             if self.has_two_rates() {
                 text += &format!(" on {}", amounts.money(tax.net));
             }
@@ -150,8 +150,9 @@ impl Invoice {
     }
 
     fn item(&self, item: &Item<'_>, amounts: &Amounts<'_>) -> Vec<String> {
-        let price =
-            |millionths: i64, unit: &str| format!("{} per {unit}", short(millionths, 6, amounts.decimals));
+        let price = |millionths: i64, unit: &str| {
+            format!("{} per {unit}", short_decimal(millionths, 6, amounts.decimals))
+        };
         let amount = amounts.money(item.amount);
 
         match item.subject {

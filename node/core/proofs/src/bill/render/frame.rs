@@ -2,7 +2,7 @@
 //!
 //! It is plain SVG in whole numbers, so that it needs no script and has the same bytes everywhere.
 
-use super::words::short;
+use formatting::short_decimal;
 
 /// The plot's area.
 pub(in crate::bill) const LEFT: i64 = 64;
@@ -67,7 +67,7 @@ impl Frame {
                 "<path d=\"M{LEFT} {y}h{WIDTH}\" stroke=\"{colour}\"/><text x=\"{}\" y=\"{}\" text-anchor=\"end\">{}</text>\n",
                 LEFT - 6,
                 y + 4,
-                short(line.abs() * self.step, 3, 0)
+                short_decimal(line.abs() * self.step, 3, 0)
             );
         }
         out

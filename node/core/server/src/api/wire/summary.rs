@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use formatting::{abridged_list, short_decimal};
 use ledger::crypto::jws::base64url;
 use ledger::model::allowance::Allowance;
 use ledger::model::balancing_rule::Rule;
@@ -157,7 +158,7 @@ pub fn summary(action: &Action) -> String {
             auditors,
         } => format!(
             "Require for each seal of {asset} the approval of {approvals} of the auditors {}",
-            listed(auditors.iter().map(key)),
+            abridged_list(auditors.iter().map(key), NAMED),
             asset = quoted_id(asset)
         ),
         Action::Approve { asset, epoch } => format!(
@@ -192,7 +193,10 @@ pub fn summary(action: &Action) -> String {
                 key(&grant.key)
             )
         }
-        Action::SetAdmins { admins } => format!("Replace all admins with {}", listed(admins.iter().map(key))),
+        Action::SetAdmins { admins } => format!(
+            "Replace all admins with {}",
+            abridged_list(admins.iter().map(key), NAMED)
+        ),
         Action::ReplaceKey { old, new: None } => format!("Revoke the key {} for good", key(old)),
         Action::ReplaceKey { old, new: Some(new) } => {
             format!(
@@ -426,9 +430,7 @@ fn rank(priority: i64) -> String {
 
 /// Formats millionths with two to six decimals.
 fn millionths(figure: i64) -> String {
-    let text = billing::money::decimal(figure.into(), 6);
-    let (cents, rest) = text.split_at(text.len() - 4);
-    format!("{cents}{}", rest.trim_end_matches('0'))
+    short_decimal(figure, 6, 2)
 }
 
 fn key(key: &PublicKey) -> String {
@@ -515,14 +517,5 @@ fn packed(batch: &RosterBatch) -> String {
 }
 
 fn quoted(ids: impl ExactSizeIterator<Item: Display>) -> String {
-    listed(ids.map(quoted_id))
-}
-
-fn listed(items: impl ExactSizeIterator<Item = String>) -> String {
-    let more = items.len().saturating_sub(NAMED);
-    let named = items.take(NAMED).collect::<Vec<_>>().join(", ");
-    match more {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    }
+    abridged_list(ids.map(quoted_id), NAMED)
 }

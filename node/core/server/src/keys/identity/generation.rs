@@ -1,16 +1,15 @@
 //! `generation.json`: the generation that the nodes of a data directory belong to. There is none until the cluster is recovered.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::IdentityError;
-use super::key_file::write_new;
+use super::key_file::replace;
 
 const FORMAT: &str = "gridseal-generation-v1";
 
@@ -108,11 +107,5 @@ pub fn write_generation(data: &Path, lineage: Lineage, recovery: Recovery) -> Re
         recovery,
     };
     let text = serde_json::to_string_pretty(&json).map_err(|error| IdentityError::file(&path, error))?;
-    // An interrupted attempt with the same signed request has left a file of this name.
-    if next.exists() {
-        fs::remove_file(&next).map_err(|error| IdentityError::file(&next, error))?;
-    }
-    write_new(&next, format!("{text}\n").as_bytes(), 0o644)?;
-    let replaced = fs::rename(&next, &path).and_then(|()| File::open(data)?.sync_all());
-    replaced.map_err(|error| IdentityError::file(&path, error))
+    replace(&path, &next, format!("{text}\n").as_bytes(), 0o644)
 }

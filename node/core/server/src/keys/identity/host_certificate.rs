@@ -1,7 +1,6 @@
 //! The self-signed HTTPS certificate in a card, and the file `DATA/https.key`, which holds it together with its private key.
 
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -12,7 +11,7 @@ use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpos
 use rustls::pki_types::{CertificateDer, ServerName};
 
 use super::IdentityError;
-use super::key_file::write_new;
+use super::key_file::replace;
 use crate::base::config::{HttpsFiles, split_scheme};
 use crate::base::https::certificates;
 use crate::keys::https;
@@ -144,18 +143,8 @@ impl NewCertificate {
     /// # Errors
     /// The file can't be written.
     pub fn store(&self, data: &Path) -> Result<(), IdentityError> {
-        let path = path(data);
-        let next = data.join("https.next");
-        // A key that a crash left behind is in no card.
-        if let Err(error) = fs::remove_file(&next)
-            && error.kind() != io::ErrorKind::NotFound
-        {
-            return Err(IdentityError::file(&next, error));
-        }
         let text = self.key.serialize_pem() + &self.certificate.pem();
-        write_new(&next, text.as_bytes(), 0o600)?;
-        let replaced = fs::rename(&next, &path).and_then(|()| fs::File::open(data)?.sync_all());
-        replaced.map_err(|error| IdentityError::file(&path, error))
+        replace(&path(data), &data.join("https.next"), text.as_bytes(), 0o600)
     }
 }
 

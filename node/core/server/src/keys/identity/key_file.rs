@@ -132,6 +132,19 @@ fn sync_parent(path: &Path) -> io::Result<()> {
     File::open(parent(path))?.sync_all()
 }
 
+/// Replaces `path` atomically and durably, by way of the file `next`, which a crash may have left behind.
+pub(super) fn replace(path: &Path, next: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
+    if let Err(error) = fs::remove_file(next)
+        && error.kind() != io::ErrorKind::NotFound
+    {
+        return Err(IdentityError::file(next, error));
+    }
+    write_new(next, content, mode)?;
+
+    let replaced = fs::rename(next, path).and_then(|()| sync_parent(path));
+    replaced.map_err(|error| IdentityError::file(path, error))
+}
+
 /// Creates `path` with `content` atomically and durably. Never replaces an existing file.
 pub(super) fn write_new(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
     let write = || -> io::Result<()> {

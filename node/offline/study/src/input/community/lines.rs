@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use formatting::abridged_list;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use toml::Value;
@@ -9,7 +10,6 @@ use toml::Value;
 use super::battery::{matching, watts};
 use super::{Delivery, Model};
 use crate::CommunityError;
-use crate::input::error::abbreviate;
 use crate::input::limits;
 
 /// The most lines that an error lists.
@@ -109,7 +109,7 @@ impl Model {
             let find = |name: &str| {
                 by_name.get(name).copied().ok_or_else(|| {
                     let others = by_name.keys().copied().filter(|other| *other != block.name);
-                    let reason = match abbreviate(&Vec::from_iter(others), NAMED) {
+                    let reason = match abridged_list(&Vec::from_iter(others), NAMED) {
                         others if others.is_empty() => format!("unknown parent {name:?}; the root has none"),
                         others => format!("unknown parent {name:?}; expected one of {others}"),
                     };
@@ -157,7 +157,7 @@ impl Model {
         let cycle = Vec::from_iter(std::iter::once(start).chain(others).map(name));
         let reason = format!(
             "the parents form a cycle ({}); every line must lead to the root, which has no `parent`",
-            abbreviate(&cycle, NAMED)
+            abridged_list(&cycle, NAMED)
         );
         Err(self.line_error(start, "parent", "parent", &reason))
     }

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use billing::money::decimal;
+use formatting::short_decimal;
 
 use super::headed;
 use crate::bill::details::Days;
 use crate::bill::figures::{Deal, Figures, cents};
 use crate::bill::render::layout::{Block, IMBALANCE, row, table};
-use crate::bill::render::words::{day_range, short};
+use crate::bill::render::words::day_range;
 use crate::bill::summary::{Bill, Part};
 use crate::bill::sums::Charge;
 
@@ -192,7 +193,7 @@ fn trade_lines(figures: &Figures, days: Option<&Days>) -> Vec<Line> {
     for (deal, charge) in deals {
         let trade = format!("{} {}", verb(deal.buys), deal.counterparty.as_str());
         let when = delivered(deal).map(|days| day_range(days.first, days.last, "%b"));
-        let price = short(deal.price.wide(), 4, 2);
+        let price = short_decimal(deal.price.wide(), 4, 2);
         lines.push(line(
             deal.contract.to_string(),
             trade,
@@ -206,7 +207,7 @@ fn trade_lines(figures: &Figures, days: Option<&Days>) -> Vec<Line> {
         let trade = format!("{} {}", verb(market.buys), market.counterparty.as_str());
         let price = market
             .mean_price(*charge)
-            .map(|price| format!("mean {}", short(price, 4, 2)));
+            .map(|price| format!("mean {}", short_decimal(price, 4, 2)));
         lines.push(line(
             name,
             trade,
