@@ -13,7 +13,9 @@ impl<T> ByEpoch<T> {
     /// The value in an epoch.
     pub fn at(&self, epoch: u64) -> &T {
         let next = self.0.iter().position(|(from, _)| *from > epoch);
-        &self.0[next.unwrap_or(self.0.len()) - 1].1
+        // The first entry always begins at epoch 0, so there is one before `next`.
+        let (_, value) = &self.0[next.unwrap_or(self.0.len()) - 1];
+        value
     }
 
     /// The most recently set value.

@@ -45,9 +45,9 @@ pub fn root(leaves: &[Hash]) -> Hash {
         [] => sha256(&[]),
         [leaf] => sha256(&[&[0], leaf]),
         _ => {
-            let left = leaves.len().next_power_of_two() / 2;
-            let (a, b) = leaves.split_at(left);
-            node(&root(a), &root(b))
+            // The left subtree has the largest power of two below the number of leaves.
+            let (left, right) = leaves.split_at(leaves.len().next_power_of_two() / 2);
+            node(&root(left), &root(right))
         }
     }
 }
@@ -69,6 +69,7 @@ pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
     if VERIFIED.with_borrow(|cache| cache.contains(&cache_key)) {
         return true;
     }
+
     let verified = VerifyingKey::from_bytes(key).is_ok_and(|key| {
         key.verify_strict(message, &Signature::from_bytes(signature))
             .is_ok()
@@ -93,6 +94,7 @@ pub fn base64url(bytes: &[u8]) -> String {
             out.push(ALPHABET[((bits >> bit_count) & 63) as usize].into());
         }
     }
+
     if bit_count > 0 {
         out.push(ALPHABET[((bits << (6 - bit_count)) & 63) as usize].into());
     }
@@ -109,6 +111,7 @@ pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
         b'_' => Some(63),
         _ => None,
     };
+
     let mut bytes = Vec::new();
     let mut bits = 0_u32;
     let mut bit_count = 0;
@@ -120,6 +123,8 @@ pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
             bytes.push(((bits >> bit_count) & 0xff) as u8);
         }
     }
+
+    // Encoding it again rejects a text whose unused bits are not zero.
     (base64url(&bytes) == text).then_some(bytes)
 }
 
@@ -166,29 +171,37 @@ impl Bytes {
         &self.0
     }
 
+    /// An integer, in 8 bytes.
     pub(super) fn int(&mut self, n: i128) -> &mut Self {
         // Figures are bounded by 2^53 before anything is digested.
         self.0.extend_from_slice(&n.to_be_bytes()[8..]);
         self
     }
 
+    /// A list's length, in 4 bytes.
     pub(super) fn count(&mut self, n: usize) -> &mut Self {
         self.0.extend_from_slice(&(n as u64).to_be_bytes()[4..]);
         self
     }
 
+    /// A string, after its length in 2 bytes.
     pub(super) fn name(&mut self, text: &str) -> &mut Self {
         self.0.extend_from_slice(&(text.len() as u64).to_be_bytes()[6..]);
         self.0.extend_from_slice(text.as_bytes());
         self
     }
 
-    pub(super) fn option<T>(&mut self, value: Option<T>, write: impl FnOnce(&mut Self, T)) -> &mut Self {
+    /// A presence byte, and the value if there is one.
+    pub(super) fn option<T>(
+        &mut self,
+        value: Option<T>,
+        write: impl FnOnce(&mut Self, T) -> &mut Self,
+    ) -> &mut Self {
         self.0.push(u8::from(value.is_some()));
-        if let Some(value) = value {
-            write(self, value);
+        match value {
+            Some(value) => write(self, value),
+            None => self,
         }
-        self
     }
 
     pub(super) fn raw(&mut self, bytes: &[u8]) -> &mut Self {
@@ -209,16 +222,10 @@ pub fn statement(index: u64, position: u64, s: &Statement) -> Hash {
         .int(s.co2);
     let back = if s.back { "back " } else { "" };
     out.name(&format!("{back}{}", s.kind)).name(&s.label);
-    out.option(s.meter.as_deref().or(s.closing.as_deref()), |out, meter| {
-        out.name(meter);
-    });
-    out.option(s.contract.as_deref(), |out, contract| {
-        out.name(contract);
-    });
-    out.option(s.value, |out, value| {
-        out.int(value);
-    });
-    digest("statement", &out.0)
+    out.option(s.meter.as_deref().or(s.closing.as_deref()), Bytes::name);
+    out.option(s.contract.as_deref(), Bytes::name);
+    out.option(s.value, Bytes::int);
+    digest("statement", out.as_slice())
 }
 
 /// The digest of a seal's content.
@@ -233,29 +240,31 @@ pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals
         .raw(journal)
         .name(&s.upstream_from)
         .name(&s.upstream_to);
-    let figures = [s.energy_in, s.energy_out, s.co2_in, s.co2_out];
-    for figure in [s.residual, s.position]
-        .into_iter()
-        .chain(s.standing)
-        .chain(figures)
-    {
-        out.int(figure);
+
+    out.int(s.residual).int(s.position);
+    if let Some(standing) = s.standing {
+        out.int(standing);
     }
+    out.int(s.energy_in).int(s.energy_out);
+    out.int(s.co2_in).int(s.co2_out);
+
     out.count(s.contracts.len());
     for served in &s.contracts {
         out.name(&served.contract).int(served.energy);
         if let Some(total) = served.total {
             out.int(total);
         }
-        out.option(served.reason, |out, reason| {
-            out.name(reason);
-        });
+        out.option(served.reason, Bytes::name);
     }
+
     out.count(approvals.len());
-    approvals.iter().for_each(|key| {
+    for key in approvals {
         out.raw(key);
-    });
-    digest_of_version("seal", 1 + u8::from(s.standing.is_some()), &out.0)
+    }
+
+    // Seals have a `standing` from rules 2 on, and then their own domain.
+    let version = if s.standing.is_some() { 2 } else { 1 };
+    digest_of_version("seal", version, out.as_slice())
 }
 
 /// The digest of a contract's terms and notice period.
@@ -270,23 +279,19 @@ pub fn terms(terms: &Terms, notice: u64) -> Hash {
     ] {
         out.name(name);
     }
-    let optional = |out: &mut Bytes, figure: Option<i128>| {
-        out.option(figure, |out, figure| {
-            out.int(figure);
-        });
-    };
-    if terms.delivery == "shared" {
-        optional(&mut out, terms.share.map(i128::from));
+    if terms.is_shared() {
+        out.option(terms.share.map(i128::from), Bytes::int);
     }
+
     out.int(terms.energy.into()).int(terms.load_min.into());
     for limit in [terms.load_max, terms.energy_total] {
-        optional(&mut out, limit.map(i128::from));
+        out.option(limit.map(i128::from), Bytes::int);
     }
     for epoch in [terms.valid_from, terms.valid_until] {
-        optional(&mut out, epoch.map(i128::from));
+        out.option(epoch.map(i128::from), Bytes::int);
     }
     out.int(terms.price.into()).int(notice.into());
-    digest("terms", &out.0)
+    digest("terms", out.as_slice())
 }
 
 /// The digest of the voters in force, given as configurations that each list nodes and their keys.
@@ -296,12 +301,10 @@ pub fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
     for config in configs {
         out.count(config.len());
         for (node, key) in config {
-            out.int((*node).into()).option(*key, |out, key| {
-                out.raw(&key);
-            });
+            out.int((*node).into()).option(*key, |out, key| out.raw(&key));
         }
     }
-    digest("voters", &out.0)
+    digest("voters", out.as_slice())
 }
 
 fn to_i128(n: usize) -> i128 {

@@ -8,7 +8,7 @@ use std::ops::Range;
 pub use super::digest::Key;
 use super::digest::{Hash, digest};
 use super::grant::{AccessChange, Grant, Policy, Scope};
-use super::model::Terms;
+use super::model::{Rules, Terms};
 use super::orders::{MarketAction, MarketTerms, Order, Placed};
 use super::versions::Replacement;
 
@@ -90,6 +90,46 @@ pub struct Envelope {
     pub signature: [u8; 64],
 }
 
+impl Envelope {
+    /// The action's tag (docs/reference/formats.md, "Actions").
+    fn tag(&self) -> u8 {
+        self.action_bytes[0]
+    }
+
+    /// The lowest version of an entry that can carry it.
+    fn entry_version(&self) -> u8 {
+        match self.tag() {
+            47.. => 9,
+            46 => 8,
+            44..=45 => 7,
+            39..=43 => 6,
+            34..=38 => 5,
+            25..=33 => 4,
+            23..=24 => 3,
+            _ if self.newer => 2,
+            _ => 1,
+        }
+    }
+
+    /// The oldest rules under which it is admitted (docs/reference/rules.md, section 10).
+    pub(super) fn required_rules(&self) -> Rules {
+        let exists_under_all_rules = matches!(
+            self.action,
+            Action::KnowRules { .. }
+                | Action::AdoptRules { .. }
+                | Action::Endorse { .. }
+                | Action::SealEpochs { .. }
+        );
+        match self.tag() {
+            44..=45 => Rules::Five,
+            39..=43 => Rules::Four,
+            34..=38 | 46 => Rules::Three,
+            _ if self.newer && !exists_under_all_rules => Rules::Two,
+            _ => Rules::One,
+        }
+    }
+}
+
 /// A node's signature of a block header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attestation {
@@ -120,6 +160,13 @@ pub struct Settlement {
     pub autoseal: Option<u64>,
 }
 
+impl Settlement {
+    /// The epoch that its `autoseal` seals, if that exists.
+    pub(super) fn autosealed_epoch(&self) -> Option<u64> {
+        self.epoch.checked_sub(self.autoseal?)
+    }
+}
+
 /// Bounds on the totals older than the correction window that may be set for a meter without further consent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Allowance {
@@ -138,6 +185,7 @@ pub enum Action {
     UpsertAsset {
         asset: String,
         kind: Option<String>,
+        /// The upstreams `from` and `to`.
         rule: Option<[Option<String>; 2]>,
         metadata: BTreeMap<String, String>,
         valid_from: Option<u64>,
@@ -210,6 +258,7 @@ pub enum Action {
         roster: Hash,
         epoch: u64,
         label: String,
+        /// Each meter's position in the roster, its energy in watt-hours, and its CO2 in grams.
         rows: Vec<(u32, i64, i64)>,
         /// Whether the rows are totals rather than added settlements.
         totals: bool,
@@ -281,7 +330,9 @@ pub struct Run {
     pub(super) previous: Hash,
     pub(super) first: u64,
     pub(super) last: u64,
+    /// The last log index whose statements and records it bills.
     pub(super) entry: u64,
+    /// The size of its content.
     pub(super) bytes: usize,
     pub(super) header: Vec<u8>,
     pub(super) signatures: Vec<(Key, [u8; 64])>,
@@ -306,33 +357,35 @@ impl Action {
 
 /// Decodes a log entry. Returns `None` if the bytes are not exactly one valid entry.
 pub fn decode(bytes: &[u8]) -> Option<Entry> {
-    let mut reader = Reader {
-        bytes,
-        at: 0,
-        newer: false,
-    };
+    let mut reader = Reader::new(bytes);
     let entry = reader.entry()?;
-    (reader.at == bytes.len()).then_some(entry)
+    (reader.offset == bytes.len()).then_some(entry)
 }
 
 /// Decodes the action with which these bytes begin.
 pub(crate) fn decode_action(bytes: &[u8]) -> Option<Action> {
-    let at = 0;
-    let newer = false;
-    Reader { bytes, at, newer }.action()
+    Reader::new(bytes).action()
 }
 
 struct Reader<'a> {
     bytes: &'a [u8],
-    at: usize,
+    offset: usize,
     /// Whether the action read last uses something that was introduced after rules 1.
     newer: bool,
 }
 
 impl Reader<'_> {
+    fn new(bytes: &[u8]) -> Reader<'_> {
+        Reader {
+            bytes,
+            offset: 0,
+            newer: false,
+        }
+    }
+
     fn take(&mut self, n: usize) -> Option<&[u8]> {
-        let taken = self.bytes.get(self.at..self.at.checked_add(n)?)?;
-        self.at += n;
+        let taken = self.bytes.get(self.offset..self.offset.checked_add(n)?)?;
+        self.offset += n;
         Some(taken)
     }
 
@@ -381,7 +434,7 @@ impl Reader<'_> {
     fn list<T>(&mut self, mut read: impl FnMut(&mut Self) -> Option<T>) -> Option<Vec<T>> {
         let count = u32::from_be_bytes(self.array()?);
         // Every element takes at least one byte, so a count above the number of remaining bytes is invalid.
-        if usize::try_from(count).ok()? > self.bytes.len() - self.at {
+        if usize::try_from(count).ok()? > self.bytes.len() - self.offset {
             return None;
         }
         (0..count).map(|_| read(self)).collect()
@@ -389,59 +442,44 @@ impl Reader<'_> {
 
     /// Calls `read`, and returns the range of bytes that it consumed along with its result.
     fn spanned<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<(Range<usize>, T)> {
-        let start = self.at;
+        let start = self.offset;
         let value = read(self)?;
-        Some((start..self.at, value))
+        Some((start..self.offset, value))
     }
 
     fn entry(&mut self) -> Option<Entry> {
         let version = self.byte()?;
         let at = self.uint()?;
-        let body = match self.byte()? {
-            0 => Body::Genesis(self.genesis()?),
-            1 => Body::Envelopes(self.list(Self::envelope)?),
-            2 => Body::Attestations(self.list(Self::attestation)?),
-            3 => Body::Tick,
+
+        // The version must be exactly the lowest that supports the entry's content.
+        let (body, lowest_version) = match self.byte()? {
+            0 => {
+                let genesis = self.genesis()?;
+                let lowest = if genesis.needs_version_4() { 4 } else { 1 };
+                (Body::Genesis(genesis), lowest)
+            }
+            1 => {
+                let envelopes = self.list(Self::envelope)?;
+                let lowest = envelopes.iter().map(Envelope::entry_version).max().unwrap_or(1);
+                (Body::Envelopes(envelopes), lowest)
+            }
+            2 => (Body::Attestations(self.list(Self::attestation)?), 1),
+            3 => (Body::Tick, 1),
             4 => {
                 let mut genesis = self.genesis()?;
                 genesis.rules = self.uint()?;
-                let expected = if genesis.needs_version_4() { 4 } else { 3 };
-                let body = Body::Genesis(genesis);
-                return (version == expected).then_some(Entry { at, body });
+                let lowest = if genesis.needs_version_4() { 4 } else { 3 };
+                (Body::Genesis(genesis), lowest)
             }
-            5 => return (version == 3).then_some(Entry { at, body: Body::Jump }),
+            5 => (Body::Jump, 3),
             // A checkpoint has the effect of an entry without signatures. Unlike a tick, it clears no market.
-            6 => {
-                let body = Body::Attestations(Vec::new());
-                return (version == 6).then_some(Entry { at, body });
-            }
-            7 => {
-                let body = Body::EmptyBlock;
-                return (version == 7).then_some(Entry { at, body });
-            }
+            6 => (Body::Attestations(Vec::new()), 6),
+            7 => (Body::EmptyBlock, 7),
             // Switching on compact archive tables changes no result either.
-            8 => {
-                let body = Body::Attestations(Vec::new());
-                return (version == 9).then_some(Entry { at, body });
-            }
+            8 => (Body::Attestations(Vec::new()), 9),
             _ => return None,
         };
-        // The version must be exactly the lowest that supports the entry's content.
-        let newer = matches!(&body, Body::Envelopes(all) if all.iter().any(|envelope| envelope.newer));
-        let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
-        let needs_version_4 = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
-        let expected = match &body {
-            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 47) => 9,
-            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 46) => 8,
-            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 44) => 7,
-            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 39) => 6,
-            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 34) => 5,
-            Body::Envelopes(all) if all.iter().any(needs_version_4) => 4,
-            Body::Envelopes(all) if all.iter().any(is_batch) => 3,
-            Body::Genesis(genesis) if genesis.needs_version_4() => 4,
-            _ => 1 + u8::from(newer),
-        };
-        (version == expected).then_some(Entry { at, body })
+        (version == lowest_version).then_some(Entry { at, body })
     }
 
     fn genesis(&mut self) -> Option<Genesis> {
@@ -465,13 +503,13 @@ impl Reader<'_> {
     }
 
     fn envelope(&mut self) -> Option<Envelope> {
-        let start = self.at;
+        let start = self.offset;
         let signer = self.array()?;
         let nonce = self.array()?;
         let not_after = self.uint()?;
         self.newer = false;
         let (span, action) = self.spanned(Self::action)?;
-        let signed = self.bytes[start..self.at].to_vec();
+        let signed = self.bytes[start..self.offset].to_vec();
         let action_bytes = self.bytes[span].to_vec();
         Some(Envelope {
             signer,
@@ -503,8 +541,10 @@ impl Reader<'_> {
         }
     }
 
+    /// Reads an action. Its tags and fields are listed in docs/reference/formats.md, "Actions".
     fn action(&mut self) -> Option<Action> {
         let tag = self.byte()?;
+        // Rules 1 had the tags up to 14. New contracts and batches revise this by their content.
         self.newer = tag >= 15;
         Some(match tag {
             0 | 15 => self.upsert(|reader| reader.dated(tag, 0))?,
@@ -623,21 +663,7 @@ impl Reader<'_> {
                 time: self.option(Self::uint)?,
                 reading: self.int()?,
             },
-            36 => Action::Allow(self.list(|reader| {
-                let meter = reader.name()?;
-                let first = reader.uint()?;
-                let last = reader.uint()?;
-                let count = reader.uint()?;
-                let _old = [reader.uint()?, reader.uint()?];
-                let sums = [reader.uint()?, reader.uint()?];
-                Some(Allowance {
-                    meter,
-                    first,
-                    last,
-                    count,
-                    sums,
-                })
-            })?),
+            36 => Action::Allow(self.list(Self::allowance)?),
             37 => Action::Cosign(self.array()?),
             38 => Action::Record(self.name()?, self.record()?),
             39 => Action::Access(AccessChange::SetLimits(
@@ -663,6 +689,23 @@ impl Reader<'_> {
                 last: self.uint()?,
             },
             _ => return None,
+        })
+    }
+
+    fn allowance(&mut self) -> Option<Allowance> {
+        let meter = self.name()?;
+        let first = self.uint()?;
+        let last = self.uint()?;
+        let count = self.uint()?;
+        // The ledger doesn't check the sums that the new values replace.
+        let _replaced_sums = [self.uint()?, self.uint()?];
+        let sums = [self.uint()?, self.uint()?];
+        Some(Allowance {
+            meter,
+            first,
+            last,
+            count,
+            sums,
         })
     }
 
@@ -698,7 +741,8 @@ impl Reader<'_> {
     }
 
     fn record(&mut self) -> Option<Record> {
-        if !self.flag()? {
+        let is_run = self.flag()?;
+        if !is_run {
             return Some(Record::Document {
                 name: self.text()?,
                 version: self.uint()?,
@@ -706,16 +750,20 @@ impl Reader<'_> {
                 bytes: self.list(Self::byte)?.len(),
             });
         }
-        let start = self.at;
+
+        let start = self.offset;
         let number = self.uint()?;
         let previous = self.array()?;
         let first = self.uint()?;
         let last = self.uint()?;
         let entry = self.uint()?;
         let _root = self.array::<32>()?;
-        let mut header = self.bytes[start..self.at].to_vec();
+
+        // The header has the content's digest in place of the content, and no signatures.
+        let mut header = self.bytes[start..self.offset].to_vec();
         let content = self.list(Self::byte)?;
         header.extend(digest("record", &content));
+
         let signatures = self.list(|reader| Some((reader.array()?, reader.array()?)))?;
         Some(Record::Run(Run {
             number,
@@ -768,27 +816,31 @@ impl Reader<'_> {
         let items = self.list(item)?;
         self.newer = items.iter().any(|item| match item {
             Action::UpsertAsset { valid_from, .. } => valid_from.is_some(),
-            Action::AddContract { terms, .. } => terms.delivery == "shared",
+            Action::AddContract { terms, .. } => terms.is_shared(),
             _ => false,
         });
         Some(Action::Batch { items })
     }
 
     fn terms(&mut self) -> Option<Terms> {
-        let [id, asset, partner] = [self.name()?, self.name()?, self.name()?];
-        let [direction, delivery] = [self.name()?, self.name()?];
-        self.newer = delivery == "shared";
+        let id = self.name()?;
+        let asset = self.name()?;
+        let partner = self.name()?;
+        let direction = self.name()?;
+        let delivery = self.name()?;
+
+        // Only shared contracts have the field `share`, and they need rules 2.
+        let is_shared = delivery == "shared";
+        let share = if is_shared { self.option(Self::uint)? } else { None };
+        self.newer = is_shared;
+
         Some(Terms {
             id,
             asset,
             partner,
             direction,
-            share: if self.newer {
-                self.option(Self::uint)?
-            } else {
-                None
-            },
             delivery,
+            share,
             energy: self.int()?,
             load_min: self.int()?,
             load_max: self.option(Self::int)?,

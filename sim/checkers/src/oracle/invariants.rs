@@ -45,24 +45,34 @@ fn conservation(oracle: &Oracle) -> Vec<String> {
             journals.entry((side, s.epoch)).or_default().push(s);
         }
     }
-    let violations = oracle.seals.iter().filter_map(|seal| {
-        let sealed = journals.get(&(&*seal.asset, seal.epoch))?.get(..seal.watermark)?;
-        let passed = sealed.iter().filter(|s| s.meter.as_ref() != Some(&seal.asset));
-        let (energy, co2) = passed.fold((0, 0), |(energy, co2), s| {
-            if s.to == seal.asset {
-                (energy + s.energy, co2 + s.co2)
-            } else {
-                (energy - s.energy, co2 - s.co2)
-            }
-        });
-        // From rules 2 on (where seals have a `standing`), the CO2 that an asset keeps is its footprint, and need not be 0.
-        let is_conserved = energy == 0 && (co2 == 0 || seal.standing.is_some());
+
+    let mut violations = Vec::new();
+    for seal in &oracle.seals {
         let asset = &seal.asset;
         let epoch = seal.epoch;
-        (!is_conserved)
-            .then(|| format!("{asset} is sealed in epoch {epoch}, but keeps {energy} Wh and {co2} g of CO2"))
-    });
-    violations.collect()
+        let journal = journals.get(&(asset.as_str(), epoch));
+        let Some(sealed) = journal.and_then(|journal| journal.get(..seal.watermark)) else {
+            continue;
+        };
+
+        let mut energy = 0;
+        let mut co2 = 0;
+        for s in sealed.iter().filter(|s| s.meter.as_ref() != Some(asset)) {
+            let sign = if s.to == *asset { 1 } else { -1 };
+            energy += sign * s.energy;
+            co2 += sign * s.co2;
+        }
+
+        // From rules 2 on (where seals have a `standing`), the CO2 that an asset keeps is its footprint, and
+        // need not be 0.
+        let is_conserved = energy == 0 && (co2 == 0 || seal.standing.is_some());
+        if !is_conserved {
+            violations.push(format!(
+                "{asset} is sealed in epoch {epoch}, but keeps {energy} Wh and {co2} g of CO2"
+            ));
+        }
+    }
+    violations
 }
 
 /// I5: a contract never exceeds its cap per epoch or over its lifetime, and one of its versions delivers at a time.
@@ -70,9 +80,11 @@ fn caps(oracle: &Oracle) -> Vec<String> {
     let mut booked: BTreeMap<&String, BTreeMap<u64, i128>> = BTreeMap::new();
     for s in oracle.statements.iter().filter(|s| s.kind == "contract") {
         if let Some(id) = &s.contract {
-            *booked.entry(id).or_default().entry(s.epoch).or_default() += s.counts().2;
+            let (_, _, energy, _) = s.counts();
+            *booked.entry(id).or_default().entry(s.epoch).or_default() += energy;
         }
     }
+
     let describe = |epochs: &BTreeMap<u64, i128>| {
         list(
             epochs
@@ -87,7 +99,7 @@ fn caps(oracle: &Oracle) -> Vec<String> {
             violations.push(format!("the unknown contract {id} booked {}", describe(epochs)));
             continue;
         };
-        let cap = terms.energy.min(terms.load_max.unwrap_or(i64::MAX)).into();
+
         for (epoch, _) in epochs.iter().filter(|(_, energy)| **energy != 0) {
             if !delivering.insert((ppa.age, epoch)) {
                 violations.push(format!(
@@ -96,6 +108,8 @@ fn caps(oracle: &Oracle) -> Vec<String> {
                 ));
             }
         }
+
+        let cap = terms.energy.min(terms.load_max.unwrap_or(i64::MAX)).into();
         let versions = ppa.versions().filter_map(|version| booked.get(&version.id));
         let lifetime: i128 = versions.flat_map(BTreeMap::values).sum();
         let total = terms.energy_total.map_or(i128::MAX, i128::from);
@@ -116,34 +130,55 @@ fn caps(oracle: &Oracle) -> Vec<String> {
 /// This is checked for an asset whose descendants all have both upstreams within the group and are sealed with nothing late, in epochs
 /// in which no rule changed. A reversal runs in the opposite direction, so it offsets the amount that it reverses.
 fn upstream(book: &Book) -> Vec<String> {
-    let violations = sealed_groups(book)
-        .into_iter()
-        .filter_map(|(head, epoch, members)| {
-            let (passed, expected) = flows(head, &members, book.oracle.of_epoch(epoch));
-            (passed != expected).then(|| {
-            format!(
-                "in epoch {epoch}, {passed} Wh went from {} to {head}; meters and contracts give {expected}",
+    let mut violations = Vec::new();
+    for Group { head, epoch, members } in sealed_groups(book) {
+        let NetFlow {
+            passed_wh,
+            expected_wh,
+        } = net_flow(head, &members, book.oracle.of_epoch(epoch));
+        if passed_wh != expected_wh {
+            violations.push(format!(
+                "in epoch {epoch}, {passed_wh} Wh went from {} to {head}; \
+                 meters and contracts give {expected_wh}",
                 list(&members)
-            )
-        })
-        });
-    violations.collect()
+            ));
+        }
+    }
+    violations
 }
 
-/// The groups to which [`upstream`] applies, each as its head, the epoch and its members.
-fn sealed_groups(book: &Book) -> Vec<(&String, u64, BTreeSet<String>)> {
+/// An upstream and all assets below it, in one epoch.
+struct Group<'a> {
+    head: &'a String,
+    epoch: u64,
+    members: BTreeSet<String>,
+}
+
+/// The net flow from a group's members into its head.
+#[derive(Default)]
+struct NetFlow {
+    passed_wh: i128,
+    /// What the members' meters and their trades with outsiders give.
+    expected_wh: i128,
+}
+
+/// The groups to which [`upstream`] applies.
+fn sealed_groups(book: &Book) -> Vec<Group<'_>> {
     let oracle = &book.oracle;
     let mut epochs: BTreeSet<u64> = oracle.statements.iter().map(|s| s.epoch).collect();
     epochs.retain(|epoch| !book.rules_changed_since(*epoch));
-    let mut groups = Vec::new();
     let rules = oracle.rules.values().flat_map(ByEpoch::values);
     let heads: BTreeSet<&String> = rules.flat_map(|(_, rule)| rule.names()).collect();
+
+    let mut groups = Vec::new();
     for head in heads.into_iter().filter(|head| *head != ROOT) {
         for &epoch in &epochs {
-            let members = descendants(oracle, head, epoch).filter(|members| {
-                !members.is_empty() && !members.iter().any(|member| oracle.is_open(member, epoch))
-            });
-            groups.extend(members.map(|members| (head, epoch, members)));
+            if let Some(members) = descendants(oracle, head, epoch)
+                && !members.is_empty()
+                && !members.iter().any(|member| oracle.is_open(member, epoch))
+            {
+                groups.push(Group { head, epoch, members });
+            }
         }
     }
     groups
@@ -158,6 +193,7 @@ fn descendants(oracle: &Oracle, head: &str, epoch: u64) -> Option<BTreeSet<Strin
             next.extend(oracle.downstream(&asset, epoch));
         }
     }
+
     let inside = |upstream: &String| upstream == head || members.contains(upstream);
     let closed = members.iter().all(|member| {
         let (from, to) = oracle.upstreams(member, epoch);
@@ -166,33 +202,39 @@ fn descendants(oracle: &Oracle, head: &str, epoch: u64) -> Option<BTreeSet<Strin
     closed.then_some(members)
 }
 
-/// The actual and the expected net flow into `head` from its descendants.
-fn flows<'a>(
+fn net_flow<'a>(
     head: &str,
     members: &BTreeSet<String>,
     statements: impl Iterator<Item = &'a Statement>,
-) -> (i128, i128) {
-    let mut passed = 0;
-    let mut expected = 0;
+) -> NetFlow {
+    let mut flow = NetFlow::default();
     for s in statements {
-        let from = members.contains(&s.from);
-        let to = members.contains(&s.to);
-        if !matches!(s.kind, "contract" | "market") {
-            if from && s.to == head {
-                passed += s.energy;
+        let from_member = members.contains(&s.from);
+        let to_member = members.contains(&s.to);
+
+        if matches!(s.kind, "contract" | "market") {
+            // A trade between two members cancels out.
+            if to_member {
+                flow.expected_wh += s.energy;
             }
-            if to && s.from == head {
-                passed -= s.energy;
+            if from_member {
+                flow.expected_wh -= s.energy;
             }
+            continue;
         }
-        match (s.kind, &s.meter) {
-            ("metered", Some(meter)) if members.contains(meter) => {
-                expected += if s.from == *meter { s.energy } else { -s.energy };
-            }
-            ("contract" | "market", _) if to && !from => expected += s.energy,
-            ("contract" | "market", _) if from && !to => expected -= s.energy,
-            _ => {}
+
+        if from_member && s.to == head {
+            flow.passed_wh += s.energy;
+        }
+        if to_member && s.from == head {
+            flow.passed_wh -= s.energy;
+        }
+        if s.kind == "metered"
+            && let Some(meter) = &s.meter
+            && members.contains(meter)
+        {
+            flow.expected_wh += if s.from == *meter { s.energy } else { -s.energy };
         }
     }
-    (passed, expected)
+    flow
 }

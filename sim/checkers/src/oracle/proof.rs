@@ -19,6 +19,7 @@ pub struct Proven {
     pub signers: BTreeSet<u64>,
 }
 
+/// The configurations of voters, each with its nodes and their keys.
 type Voters = Vec<Vec<(u64, Option<Key>)>>;
 
 /// Verifies a proof against the verifier's own list of nodes and keys.
@@ -35,39 +36,22 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     if proof["seal"]["cluster"] != header["cluster"] {
         return Err("the seal is from another cluster".to_owned());
     }
-    let mut signed = header;
-    for next in proof["chain"].as_array().into_iter().flatten() {
-        let follows = next["previous"] == digest::hex(&header_digest(signed)?)
-            && next["cluster"] == signed["cluster"]
-            && next["index"].as_u64() > signed["index"].as_u64();
-        if !follows {
-            return Err(format!("the header {next} does not follow {signed}"));
-        }
-        signed = next;
-    }
+
+    // A block is also certified by a later one, so the certificate is for the last header of the chain.
+    let signed = follow_chain(header, &proof["chain"])?;
     let text = header_text(signed)?;
     let certificate = &proof["certificate"];
     let payload = base64url(text.as_bytes());
     if certificate["payload"] != payload {
         return Err("the certificate's payload is not the last header".to_owned());
     }
+
     let voters = voters(&proof["voters"]).ok_or("invalid voters")?;
     if signed["voters"] != digest::hex(&digest::voters(&voters)) {
         return Err("the voters do not match the last header".to_owned());
     }
-    // The trusted list must equal a configuration of the voters. Otherwise one node could forge a header that names it as the only
-    // voter.
-    let listed: BTreeSet<(u64, Key)> = trusted.iter().copied().collect();
-    let is_listed = |config: &Vec<(u64, Option<Key>)>| {
-        let keyed: Vec<(u64, Key)> = config
-            .iter()
-            .filter_map(|(node, key)| Some((*node, (*key)?)))
-            .collect();
-        keyed == Vec::from_iter(listed.iter().copied())
-    };
-    if !voters.iter().any(is_listed) {
-        return Err("the key list does not match the voters".to_owned());
-    }
+    check_trusted(&voters, trusted)?;
+
     let mut signers = BTreeMap::new();
     for signature in certificate["signatures"].as_array().into_iter().flatten() {
         let (node, key) = signer(signature, &payload, &voters)?;
@@ -75,28 +59,63 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
             return Err(format!("n{node} signs twice"));
         }
     }
-    if voters.is_empty() {
-        return Err("nobody votes".to_owned());
-    }
-    for config in &voters {
-        // A signature counts only if it was made with the key that the node has in this configuration.
-        let signed = config
-            .iter()
-            .filter(|(node, key)| key.is_some() && signers.get(node) == key.as_ref())
-            .count();
-        if config.is_empty() || signed < quorum(config.len()) {
-            let voters = config.len();
-            let needed = quorum(config.len());
-            return Err(format!(
-                "{signed} of {voters} voters signed, {needed} are required"
-            ));
-        }
-    }
+    check_quorums(&voters, &signers)?;
+
     Ok(Proven {
         digest,
         header: text,
         signers: signers.into_keys().collect(),
     })
+}
+
+/// Checks that each header of the chain follows the one before it, and returns the last.
+fn follow_chain<'a>(first: &'a Value, chain: &'a Value) -> Result<&'a Value, String> {
+    let mut last = first;
+    for next in chain.as_array().into_iter().flatten() {
+        let follows = next["previous"] == digest::hex(&header_digest(last)?)
+            && next["cluster"] == last["cluster"]
+            && next["index"].as_u64() > last["index"].as_u64();
+        if !follows {
+            return Err(format!("the header {next} does not follow {last}"));
+        }
+        last = next;
+    }
+    Ok(last)
+}
+
+/// The trusted list must equal a configuration of the voters. Otherwise one node could forge a header that
+/// names it as the only voter.
+fn check_trusted(voters: &Voters, trusted: &[(u64, Key)]) -> Result<(), String> {
+    let listed: BTreeSet<(u64, Key)> = trusted.iter().copied().collect();
+    let is_listed = |config: &Vec<(u64, Option<Key>)>| {
+        let with_keys = config.iter().filter_map(|(node, key)| Some((*node, (*key)?)));
+        with_keys.eq(listed.iter().copied())
+    };
+    if !voters.iter().any(is_listed) {
+        return Err("the key list does not match the voters".to_owned());
+    }
+    Ok(())
+}
+
+/// Checks that the signers are a quorum of every configuration.
+fn check_quorums(voters: &Voters, signers: &BTreeMap<u64, Key>) -> Result<(), String> {
+    if voters.is_empty() {
+        return Err("nobody votes".to_owned());
+    }
+
+    for config in voters {
+        // A signature counts only if it was made with the key that the node has in this configuration.
+        let signed = config
+            .iter()
+            .filter(|(node, key)| key.is_some() && signers.get(node) == key.as_ref())
+            .count();
+        let size = config.len();
+        let needed = quorum(size);
+        if size == 0 || signed < needed {
+            return Err(format!("{signed} of {size} voters signed, {needed} are required"));
+        }
+    }
+    Ok(())
 }
 
 /// Verifies a signature, and returns the voter that made it and its key.
@@ -107,6 +126,7 @@ fn signer(signature: &Value, payload: &str, voters: &Voters) -> Result<(u64, Key
         (signature["protected"] == protected_header(&key)).then_some((*node, key))
     });
     let (node, key) = claimed.ok_or("a signature is not from a voter at the block's index")?;
+
     let bytes: Option<[u8; 64]> = signature["signature"]
         .as_str()
         .and_then(from_base64url)
@@ -149,7 +169,10 @@ fn path_root(leaf: &Hash, path: &Value, count: Option<u64>) -> Option<Hash> {
     let hashes: Option<Vec<Hash>> = path["hashes"].as_array()?.iter().map(from_hex).collect();
     let index = path["leaf_index"].as_u64()?;
     let count = count?;
-    (index < count).then(|| subtree_root(leaf, index, count, &hashes?))?
+    if index >= count {
+        return None;
+    }
+    subtree_root(leaf, index, count, &hashes?)
 }
 
 /// Computes the root recursively. The last hash is the root of the sibling subtree; the others are the path within the leaf's subtree.
@@ -157,13 +180,16 @@ fn subtree_root(leaf: &Hash, index: u64, count: u64, hashes: &[Hash]) -> Option<
     if count == 1 {
         return hashes.is_empty().then(|| digest::root(&[*leaf]));
     }
+
     let (sibling, inner) = hashes.split_last()?;
-    let left = count.next_power_of_two() / 2;
-    Some(if index < left {
-        digest::node(&subtree_root(leaf, index, left, inner)?, sibling)
+    let left_count = count.next_power_of_two() / 2;
+    if index < left_count {
+        let left = subtree_root(leaf, index, left_count, inner)?;
+        Some(digest::node(&left, sibling))
     } else {
-        digest::node(sibling, &subtree_root(leaf, index - left, count - left, inner)?)
-    })
+        let right = subtree_root(leaf, index - left_count, count - left_count, inner)?;
+        Some(digest::node(sibling, &right))
+    }
 }
 
 /// The digest of a seal's content, from its JSON.
@@ -179,46 +205,36 @@ pub(crate) fn seal_digest(seal: &Value) -> Option<Hash> {
         .raw(&from_hex::<32>(&seal["root"])?);
     out.name(seal["upstream_from"].as_str()?)
         .name(seal["upstream_to"].as_str()?);
+
     // From rules 2 on, a seal has more fields and a different digest domain.
     let is_v2 = !seal["standing"].is_null();
-    for name in [
-        "residual",
-        "position",
-        "standing",
-        "energy_in",
-        "energy_out",
-        "co2_in",
-        "co2_out",
-    ] {
-        if is_v2 || name != "standing" {
-            out.int(number(name)?);
-        }
+    out.int(number("residual")?).int(number("position")?);
+    if is_v2 {
+        out.int(number("standing")?);
     }
+    for name in ["energy_in", "energy_out", "co2_in", "co2_out"] {
+        out.int(number(name)?);
+    }
+
     let contracts = seal["contracts"].as_array()?;
     out.count(contracts.len());
     for contract in contracts {
         out.name(contract["contract"].as_str()?);
-        for name in if is_v2 {
-            &["energy", "total"][..]
-        } else {
-            &["energy"]
-        } {
-            out.int(contract[name].as_i64()?.into());
+        out.int(contract["energy"].as_i64()?.into());
+        if is_v2 {
+            out.int(contract["total"].as_i64()?.into());
         }
-        out.option(contract["reason"].as_str(), |out, reason| {
-            out.name(reason);
-        });
+        out.option(contract["reason"].as_str(), Bytes::name);
     }
+
     let approvals = seal["approvals"].as_array()?;
     out.count(approvals.len());
     for key in approvals {
         out.raw(&from_hex::<32>(key)?);
     }
-    Some(digest::digest_of_version(
-        "seal",
-        1 + u8::from(is_v2),
-        out.as_slice(),
-    ))
+
+    let version = if is_v2 { 2 } else { 1 };
+    Some(digest::digest_of_version("seal", version, out.as_slice()))
 }
 
 fn voters(configs: &Value) -> Option<Voters> {

@@ -5,67 +5,104 @@ use std::collections::BTreeSet;
 
 use super::allocation::round_div;
 use super::entry::Settlement;
-use super::model::{Oracle, ROOT, Reading, Refused, Rules};
+use super::model::{
+    DAY_MS, Direction, HOUR_MS, Mark, Oracle, ROOT, Reading, Refused, Rule, Rules, refuse_if,
+};
 
-const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
-const MAX_EPOCHS_BETWEEN: u64 = 10_000;
-const MAX_DIFFERENCE: i128 = 1 << 40;
+pub(super) const MAX_EPOCHS_BETWEEN_READINGS: u64 = 10_000;
+const MAX_DIFFERENCE_WH: i128 = 1 << 40;
+/// The parts of an interval that is longer than this many epochs are estimates.
+const MAX_MEASURED_EPOCHS: u64 = 4;
 const GRAMS_PER_KWH: i128 = 380;
-/// The labels of the day tariff and the night tariff.
-const LABELS: [&str; 2] = ["virtual_1", "virtual_2"];
 
-/// Milliseconds of day tariff and of night tariff in `from..to`.
-fn durations(from: u64, to: u64) -> [i128; 2] {
-    let daytime = |day: u64| {
+#[derive(Clone, Copy)]
+enum Tariff {
+    /// From 06:00 to 22:00 UTC.
+    Day,
+    Night,
+}
+
+impl Tariff {
+    const ALL: [Tariff; 2] = [Tariff::Day, Tariff::Night];
+
+    fn label(self) -> &'static str {
+        match self {
+            Tariff::Day => "virtual_1",
+            Tariff::Night => "virtual_2",
+        }
+    }
+}
+
+/// A duration or an energy, split by tariff.
+#[derive(Clone, Copy)]
+struct ByTariff {
+    day: i128,
+    night: i128,
+}
+
+impl ByTariff {
+    fn of(self, tariff: Tariff) -> i128 {
+        match tariff {
+            Tariff::Day => self.day,
+            Tariff::Night => self.night,
+        }
+    }
+}
+
+/// What was booked for the difference between two readings.
+struct Booked {
+    energy_wh: ByTariff,
+    co2_g: i128,
+}
+
+/// The milliseconds of each tariff in an interval.
+fn durations_ms(from_ms: u64, to_ms: u64) -> ByTariff {
+    let daytime_ms = |day: u64| {
         let begins = day * DAY_MS + 6 * HOUR_MS;
         let ends = day * DAY_MS + 22 * HOUR_MS;
-        ends.min(to).saturating_sub(begins.max(from))
+        ends.min(to_ms).saturating_sub(begins.max(from_ms))
     };
-    let by_day: u64 = (from / DAY_MS..=to / DAY_MS).map(daytime).sum();
-    [by_day, to - from - by_day].map(i128::from)
+    let day_ms: u64 = (from_ms / DAY_MS..=to_ms / DAY_MS).map(daytime_ms).sum();
+    ByTariff {
+        day: day_ms.into(),
+        night: (to_ms - from_ms - day_ms).into(),
+    }
 }
 
 /// The directions that a total with this flow marks.
-fn directions(flow: Option<&str>) -> impl Iterator<Item = &'static str> {
-    ["drawn", "fed_in"]
-        .into_iter()
-        .filter(move |own| flow == Some(*own) || flow == Some("net"))
+fn marked_directions(flow: Option<&str>) -> &'static [Direction] {
+    match flow {
+        Some("drawn") => &[Direction::Drawn],
+        Some("fed_in") => &[Direction::FedIn],
+        Some("net") => &[Direction::Drawn, Direction::FedIn],
+        _ => &[],
+    }
 }
 
-/// The direction of an amount drawn, unless it is 0.
-fn direction_of(drawn: i128) -> Option<&'static str> {
-    (drawn != 0).then_some(if drawn > 0 { "drawn" } else { "fed_in" })
+/// The direction of readings under a rule. Unlike settlements, they are drawn if it has both upstreams.
+fn reading_direction(rule: &Rule) -> Direction {
+    if rule.to.is_some() && rule.from.is_none() {
+        Direction::FedIn
+    } else {
+        Direction::Drawn
+    }
 }
 
-/// The meters, directions and epochs that these totals mark.
-pub(super) fn marks(
-    totals: &[Settlement],
-    flows: &[Option<String>],
-) -> BTreeSet<(String, &'static str, u64)> {
+/// The marks that these totals set.
+pub(super) fn marks(totals: &[Settlement], flows: &[Option<String>]) -> BTreeSet<Mark> {
     let all = totals.iter().zip(flows).flat_map(|(total, flow)| {
-        directions(flow.as_deref()).map(|direction| (total.meter.clone(), direction, total.epoch))
+        marked_directions(flow.as_deref()).iter().map(|&direction| Mark {
+            meter: total.meter.clone(),
+            direction,
+            epoch: total.epoch,
+        })
     });
     all.collect()
 }
 
 impl Oracle {
-    /// The direction of a meter's readings in an epoch.
-    fn reading_direction(&self, meter: &str, epoch: u64) -> &'static str {
-        let rule = self
-            .directions
-            .get(meter)
-            .cloned()
-            .unwrap_or_else(|| self.rule(meter, epoch));
-        if rule.to.is_some() && rule.from.is_none() {
-            "fed_in"
-        } else {
-            "drawn"
-        }
-    }
-
     /// The amounts that a meter's statements with this label drew, negative for feed-in.
-    fn amounts(&self, meter: &str, epoch: u64, label: &str) -> Vec<i128> {
+    fn drawn_amounts(&self, meter: &str, epoch: u64, label: &str) -> Vec<i128> {
         let own = self
             .of_epoch(epoch)
             .filter(|s| s.meter.as_deref() == Some(meter) && s.label == label);
@@ -73,7 +110,7 @@ impl Oracle {
             .collect()
     }
 
-    /// Makes the checks of marked totals that precede those of any totals.
+    /// Makes the checks of "Marked totals", which precede those of any totals.
     pub(super) fn check_marks(&self, totals: &[Settlement], flows: &[Option<String>]) -> Result<(), Refused> {
         let pairs = || totals.iter().zip(flows.iter().map(Option::as_deref));
         let has_wrong_sign = pairs().any(|(total, flow)| {
@@ -82,52 +119,67 @@ impl Oracle {
                 (Some("drawn"), ..0) | (Some("fed_in"), 1..)
             )
         });
-        if has_wrong_sign || totals.len() != flows.len() {
-            return Err("out_of_range".into());
-        }
-        if pairs()
-            .any(|(total, flow)| directions(flow).any(|direction| self.is_read(total, direction, totals)))
-        {
-            Err("covered_by_readings".into())
-        } else {
-            Ok(())
-        }
+        refuse_if(has_wrong_sign || totals.len() != flows.len(), "out_of_range")?;
+
+        let is_covered = pairs().any(|(total, flow)| {
+            let mut directions = marked_directions(flow).iter();
+            directions.any(|direction| self.is_covered_by_readings(total, *direction, totals))
+        });
+        refuse_if(is_covered, "covered_by_readings")
     }
 
     /// Whether readings cover a total of this batch in a direction.
-    fn is_read(&self, total: &Settlement, direction: &'static str, batch: &[Settlement]) -> bool {
+    fn is_covered_by_readings(&self, total: &Settlement, direction: Direction, batch: &[Settlement]) -> bool {
         let meter = total.meter.as_str();
         let epoch = total.epoch;
         let Some(last) = self.readings.get(meter) else {
             return false;
         };
-        let [begins, ends] = [epoch, epoch + 1].map(|edge| edge.saturating_mul(self.clock.1));
-        let is_open = self.reading_direction(meter, epoch) == direction
-            && !self.marked.contains(&(meter.to_owned(), direction, epoch));
-        let remains = |label: &str| {
-            let amounts = self.amounts(meter, epoch, label);
-            let is_set = batch
+        let begins_ms = epoch.saturating_mul(self.epoch_ms());
+        let ends_ms = (epoch + 1).saturating_mul(self.epoch_ms());
+
+        // A stage is only part of a reading, whose rest will be booked after it.
+        let is_open = reading_direction(&self.direction_rule(meter, epoch)) == direction
+            && !self.marked.contains(&Mark {
+                meter: meter.to_owned(),
+                direction,
+                epoch,
+            });
+        if is_open && last.stage && ends_ms > last.time {
+            return true;
+        }
+
+        // A total with a tariff's label replaces what the readings booked, so nothing counts twice.
+        let labels = Tariff::ALL.map(Tariff::label);
+        let keeps_readings = |label: &str| {
+            let amounts = self.drawn_amounts(meter, epoch, label);
+            let is_replaced = batch
                 .iter()
                 .any(|other| other.meter == meter && other.epoch == epoch && other.label == label);
-            !amounts.is_empty()
-                && !is_set
-                && direction_of(amounts.iter().sum()).map_or(is_open, |own| own == direction)
+            if amounts.is_empty() || is_replaced {
+                return false;
+            }
+            match amounts.iter().sum::<i128>() {
+                0 => is_open,
+                1.. => direction == Direction::Drawn,
+                ..0 => direction == Direction::FedIn,
+            }
         };
-        (last.stage && is_open && ends > last.time)
-            || (begins < last.time
-                && !LABELS.contains(&total.label.as_str())
-                && LABELS.into_iter().any(remains))
+        begins_ms < last.time
+            && !labels.contains(&total.label.as_str())
+            && labels.into_iter().any(keeps_readings)
     }
 
-    /// Whether a reading over `from..to` would book into an epoch that is marked in its direction.
-    fn spans_marks(&self, meter: &str, from: u64, to: u64) -> bool {
-        let first = from / self.clock.1;
-        let last = (to - 1) / self.clock.1;
-        self.marked.iter().any(|(own, direction, epoch)| {
-            let deciding = if self.fixes_directions { first } else { *epoch };
-            own == meter
-                && (first..=last).contains(epoch)
-                && *direction == self.reading_direction(meter, deciding)
+    /// Whether a reading over this interval would book into an epoch that is marked in its direction.
+    fn spans_marks(&self, meter: &str, from_ms: u64, to_ms: u64) -> bool {
+        let first = from_ms / self.epoch_ms();
+        let last = (to_ms - 1) / self.epoch_ms();
+        self.marked.iter().any(|mark| {
+            // If the reading fixes the direction, it does so in its first epoch.
+            let deciding_epoch = if self.fixes_directions { first } else { mark.epoch };
+            mark.meter == meter
+                && (first..=last).contains(&mark.epoch)
+                && mark.direction == reading_direction(&self.direction_rule(meter, deciding_epoch))
         })
     }
 
@@ -139,42 +191,45 @@ impl Oracle {
         value: i128,
         stage: bool,
     ) -> Result<(Reading, bool), Refused> {
-        let (now, epoch_ms) = self.clock;
-        let time = time.unwrap_or(now);
-        if meter == ROOT {
-            return Err("root_is_no_meter".into());
-        }
-        if time > now + DAY_MS || value < 0 {
-            return Err("out_of_range".into());
-        }
+        let epoch_ms = self.epoch_ms();
+        let time = time.unwrap_or(self.now_ms());
+        refuse_if(meter == ROOT, "root_is_no_meter")?;
+        refuse_if(time > self.now_ms() + DAY_MS || value < 0, "out_of_range")?;
+
         let mut next = Reading {
             time,
             value,
             stage,
             ..Reading::default()
         };
+        // The first reading only sets the baseline.
         if let Some(mut last) = self.readings.get(meter).copied() {
-            let difference = value - last.value;
-            if time <= last.time || difference < 0 {
+            let difference_wh = value - last.value;
+            if time <= last.time || difference_wh < 0 {
                 last.energy = 0;
                 last.co2 = 0;
                 return Ok((last, false));
             }
-            if self.spans_marks(meter, last.time, time) {
-                return Err("covered_by_totals".into());
+
+            refuse_if(self.spans_marks(meter, last.time, time), "covered_by_totals")?;
+            let epochs_between = time / epoch_ms - last.time / epoch_ms;
+            let is_too_far =
+                epochs_between > MAX_EPOCHS_BETWEEN_READINGS || difference_wh > MAX_DIFFERENCE_WH;
+            refuse_if(is_too_far, "out_of_range")?;
+
+            let booked = self.book_difference(meter, &last, &next);
+            let [day_wh, night_wh] = last.totals;
+            next.totals = [day_wh + booked.energy_wh.day, night_wh + booked.energy_wh.night];
+            next.energy = difference_wh;
+            next.co2 = booked.co2_g;
+            if last.stage {
+                next.energy += last.energy;
+                next.co2 += last.co2;
             }
-            if time / epoch_ms - last.time / epoch_ms > MAX_EPOCHS_BETWEEN || difference > MAX_DIFFERENCE {
-                return Err("out_of_range".into());
-            }
-            let is_estimate = difference > 0 && (stage || last.stage || time - last.time > 4 * epoch_ms);
-            let ([by_day, by_night], co2) =
-                self.book_difference(meter, last.time, time, difference, is_estimate);
-            next.totals = [last.totals[0] + by_day, last.totals[1] + by_night];
-            next.energy = difference + if last.stage { last.energy } else { 0 };
-            next.co2 = co2 + if last.stage { last.co2 } else { 0 };
         }
+
         self.name(meter);
-        self.direction(meter, time / epoch_ms);
+        self.fix_direction(meter, time / epoch_ms);
         self.readings.insert(meter.to_owned(), next);
         Ok((next, true))
     }
@@ -186,12 +241,14 @@ impl Oracle {
         time: Option<u64>,
         value: i128,
     ) -> Result<Reading, Refused> {
+        let now_ms = self.now_ms();
+        let time = time.unwrap_or(now_ms);
         let last = self.readings.get_mut(meter).ok_or("no_reading")?;
-        let now = self.clock.0;
-        let time = time.unwrap_or(now);
-        if time < last.time || time > now + DAY_MS || value < 0 {
-            return Err("out_of_range".into());
-        }
+        refuse_if(
+            time < last.time || time > now_ms + DAY_MS || value < 0,
+            "out_of_range",
+        )?;
+
         *last = Reading {
             time,
             value,
@@ -201,46 +258,61 @@ impl Oracle {
         Ok(*last)
     }
 
-    /// Spreads `energy` over `from..to`. Returns the energy of each tariff, and the CO2 booked.
-    fn book_difference(
-        &mut self,
-        meter: &str,
-        from: u64,
-        to: u64,
-        energy: i128,
-        is_estimate: bool,
-    ) -> ([i128; 2], i128) {
-        let epoch_ms = self.clock.1;
-        let total_ms = durations(from, to);
-        let by_day = round_div(energy * total_ms[0], total_ms[0] + total_ms[1]);
-        let by_tariff = [by_day, energy - by_day];
-        let co2_of = |drawn: i128| round_div(drawn * GRAMS_PER_KWH, 1000);
-        let mut drawn = 0;
-        for epoch in from / epoch_ms..to.div_ceil(epoch_ms) {
-            let before = durations(from, from.max(epoch * epoch_ms));
-            let after = durations(from, to.min((epoch + 1) * epoch_ms));
-            let rule = self.direction(meter, epoch);
-            for tariff in (0..2).filter(|tariff| after[*tariff] > before[*tariff]) {
-                let until = |elapsed: [i128; 2]| by_tariff[tariff] * elapsed[tariff] / total_ms[tariff];
-                let part = until(after) - until(before);
-                if rule.to.is_some() && rule.from.is_none() {
-                    self.settle(meter, epoch, part, 0, LABELS[tariff]);
+    /// Spreads the difference between two readings evenly over their interval.
+    ///
+    /// Each part is the difference of two rounded running totals, so the parts add up exactly.
+    fn book_difference(&mut self, meter: &str, last: &Reading, next: &Reading) -> Booked {
+        let epoch_ms = self.epoch_ms();
+        let difference_wh = next.value - last.value;
+        let is_long = next.time - last.time > MAX_MEASURED_EPOCHS * epoch_ms;
+        let is_estimate = difference_wh > 0 && (next.stage || last.stage || is_long);
+
+        let total_ms = durations_ms(last.time, next.time);
+        let day_wh = round_div(difference_wh * total_ms.day, total_ms.day + total_ms.night);
+        let energy_wh = ByTariff {
+            day: day_wh,
+            night: difference_wh - day_wh,
+        };
+
+        let co2_of = |drawn_wh: i128| round_div(drawn_wh * GRAMS_PER_KWH, 1000);
+        let mut drawn_wh = 0;
+        for epoch in last.time / epoch_ms..next.time.div_ceil(epoch_ms) {
+            let before_ms = durations_ms(last.time, last.time.max(epoch * epoch_ms));
+            let after_ms = durations_ms(last.time, next.time.min((epoch + 1) * epoch_ms));
+            let rule = self.fix_direction(meter, epoch);
+
+            for tariff in Tariff::ALL {
+                if after_ms.of(tariff) <= before_ms.of(tariff) {
+                    continue;
+                }
+                let energy_after =
+                    |elapsed_ms: ByTariff| energy_wh.of(tariff) * elapsed_ms.of(tariff) / total_ms.of(tariff);
+                let part_wh = energy_after(after_ms) - energy_after(before_ms);
+
+                if reading_direction(&rule) == Direction::FedIn {
+                    self.settle(meter, epoch, part_wh, 0, tariff.label());
                 } else {
                     // Under a rule with a `to`, it is the negative settlement that is drawn.
-                    let consumption = if rule.to.is_some() { -part } else { part };
-                    let co2 = co2_of(drawn + part) - co2_of(drawn);
-                    self.settle(meter, epoch, consumption, co2, LABELS[tariff]);
-                    drawn += part;
+                    let consumption = if rule.to.is_some() { -part_wh } else { part_wh };
+                    let co2 = co2_of(drawn_wh + part_wh) - co2_of(drawn_wh);
+                    self.settle(meter, epoch, consumption, co2, tariff.label());
+                    drawn_wh += part_wh;
                 }
-                let mark = format!("estimated#0 {}", LABELS[tariff]);
+
+                // Rules 5 mark each estimate, and each later part that is added to one.
+                let mark = format!("estimated#0 {}", tariff.label());
                 if self.in_force >= Rules::Five
                     && self.rules_of(epoch) != Rules::One
-                    && (is_estimate || (part > 0 && !self.amounts(meter, epoch, &mark).is_empty()))
+                    && (is_estimate || (part_wh > 0 && !self.drawn_amounts(meter, epoch, &mark).is_empty()))
                 {
                     self.settle(meter, epoch, 0, 0, &mark);
                 }
             }
         }
-        (by_tariff, co2_of(drawn))
+
+        Booked {
+            energy_wh,
+            co2_g: co2_of(drawn_wh),
+        }
     }
 }

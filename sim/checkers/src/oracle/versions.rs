@@ -1,6 +1,6 @@
 //! The versions of a PPA (docs/reference/rules.md, "Versions of a contract").
 
-use super::model::{Contract, Oracle, Refused, Terms};
+use super::model::{Contract, Oracle, Refused, Terms, refuse_if};
 
 /// The request for a PPA's next version.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,15 +35,15 @@ impl Contract {
     /// The versions in force in this epoch or a later one, some of them repeatedly.
     pub(super) fn terms_since(&self, epoch: u64) -> impl Iterator<Item = &Terms> {
         self.versions()
-            .map(move |terms| self.terms_in(epoch.max(terms.valid_from.unwrap_or(0))))
+            .map(move |terms| self.terms_in(epoch.max(terms.first_epoch())))
     }
 
     /// The terms with which it counts for the bounds on contracts, from an epoch on.
     pub(super) fn largest_since(&self, epoch: u64) -> Terms {
-        let most = |figure: fn(&Terms) -> i64| self.terms_since(epoch).map(figure).max().unwrap_or(0);
+        let greatest = |figure: fn(&Terms) -> i64| self.terms_since(epoch).map(figure).max().unwrap_or(0);
         Terms {
-            energy: most(|terms| terms.energy),
-            price: most(|terms| terms.price.abs()),
+            energy: greatest(|terms| terms.energy),
+            price: greatest(|terms| terms.price.abs()),
             ..self.terms.clone()
         }
     }
@@ -65,27 +65,18 @@ impl Oracle {
     /// The PPA that a replacement changes, and the version that it would create now.
     pub(super) fn next_version(&self, new: &Replacement) -> Result<(&Contract, Terms), Refused> {
         let ppa = self.ppa(&new.contract).ok_or("unknown_contract")?;
-        let next = self.clock.0 / self.clock.1 + 1;
-        let from = new
-            .valid_from
-            .unwrap_or(next)
-            .max(ppa.terms.valid_from.unwrap_or(0));
-        let has_ended =
-            ppa.status(from) == "cancelled" || ppa.terms.valid_until.is_some_and(|last| last < from);
-        let begins_later = ppa.terms_since(from).any(|terms| terms.valid_from > Some(from));
-        let refusals = [
-            (
-                ppa.later.last().unwrap_or(&ppa.terms).id != new.contract,
-                "contract_changed",
-            ),
-            (ppa.was_never_confirmed() || has_ended, "contract_status"),
-            (begins_later && !new.drop_later, "later_change"),
-            (self.ppa(&new.new_id).is_some(), "contract_exists"),
-            (new.energy < 0, "out_of_range"),
-        ];
-        if let Some((_, code)) = refusals.into_iter().find(|(applies, _)| *applies) {
-            return Err(code.into());
-        }
+        let newest = ppa.later.last().unwrap_or(&ppa.terms);
+        refuse_if(newest.id != new.contract, "contract_changed")?;
+
+        let requested = new.valid_from.unwrap_or(self.next_epoch());
+        let from = requested.max(ppa.terms.first_epoch());
+        let has_ended = ppa.status(from) == "cancelled" || ppa.terms.last_epoch() < from;
+        refuse_if(ppa.was_never_confirmed() || has_ended, "contract_status")?;
+        let has_later_version = ppa.terms_since(from).any(|terms| terms.first_epoch() > from);
+        refuse_if(has_later_version && !new.drop_later, "later_change")?;
+        refuse_if(self.ppa(&new.new_id).is_some(), "contract_exists")?;
+        refuse_if(new.energy < 0, "out_of_range")?;
+
         let version = Terms {
             id: new.new_id.clone(),
             price: new.price,
@@ -100,25 +91,25 @@ impl Oracle {
     pub(super) fn replace_contract(&mut self, new: &Replacement) -> Result<u64, Refused> {
         let (ppa, version) = self.next_version(new)?;
         let id = ppa.terms.id.clone();
-        let from = version.valid_from.unwrap_or(0);
+        let from = version.first_epoch();
         self.created.push(version.id.clone());
         self.contracts.entry(id).and_modify(|ppa| ppa.later.push(version));
         Ok(from)
     }
 
-    /// Whether a new version concerns only the two sides.
+    /// Whether a new version concerns only the two sides ("Versions and consent"). A price moves energy only
+    /// in resale, which takes a side that both buys and sells.
     pub(super) fn is_only_a_price(&self, ppa: &Contract, version: &Terms) -> bool {
-        let from = version.valid_from.unwrap_or(0);
-        let has_role = |side: &String, role: usize| {
+        let from = version.first_epoch();
+        let trades = || {
             let valid = self.contracts.values().filter(|other| other.is_valid_since(from));
-            valid
-                .chain([ppa])
-                .any(|other| other.seller_and_buyer()[role] == side)
+            valid.chain([ppa]).map(Contract::seller_and_buyer)
         };
+        let resells = |side: &String| {
+            trades().any(|[seller, _]| seller == side) && trades().any(|[_, buyer]| buyer == side)
+        };
+
         ppa.terms_since(from).all(|terms| terms.energy == version.energy)
-            && !ppa
-                .seller_and_buyer()
-                .into_iter()
-                .any(|side| has_role(side, 0) && has_role(side, 1))
+            && !ppa.terms.sides().into_iter().any(resells)
     }
 }
