@@ -1,14 +1,25 @@
 //! The members whose consent a change needs because of their orders or fills (docs/reference/rules.md, "Protected orders").
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use super::roles::View;
-use super::state::{EPOCHS, current_epoch};
 use crate::oracle::by_epoch::ByEpoch;
 use crate::oracle::entry::Action;
-use crate::oracle::model::{Oracle, ROOT, Rule, Rules, Terms};
+use crate::oracle::model::{DAY_MS, Oracle, ROOT, Rule, Rules, Terms};
+use crate::oracle::orders::{Clearing, SaltedList};
 
-const TWO_DAYS_MS: u64 = 172_800_000;
+/// Orders and fills are protected in the epochs that end within this time.
+const PROTECTION_MS: u64 = 2 * DAY_MS;
+
+/// Selects the items of an action that count.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Items {
+    /// Those that name their first epoch.
+    Dated,
+    /// Also the others, from the next epoch.
+    All,
+}
 
 /// A copy of the rules and contracts, to which items are applied.
 struct Trial {
@@ -29,89 +40,100 @@ impl Trial {
         }
     }
 
+    /// Whether `contract_above` would refuse a member's orders.
     fn has_contract_above(&self, member: &str, epoch: u64) -> bool {
         let valid = self
             .terms
             .contracts
             .values()
             .filter(|contract| contract.is_valid(epoch));
-        let added = self.added.iter().filter(|terms| {
-            (terms.valid_from.unwrap_or(0)..=terms.valid_until.unwrap_or(u64::MAX)).contains(&epoch)
-        });
+        let added = self.added.iter().filter(|terms| terms.covers(epoch));
         let by_need = valid
             .map(|contract| &contract.terms)
             .chain(added)
-            .filter(|terms| terms.delivery != "firm");
-        let mut heads =
-            Vec::from_iter(by_need.flat_map(|terms| [terms.asset.clone(), terms.partner.clone()]));
+            .filter(|terms| !terms.is_firm());
+
+        // Rules are tried before their own refusals and may form a cycle, so each asset is visited only once.
+        let mut heads = Vec::from_iter(by_need.flat_map(Terms::sides).cloned());
         let mut below = BTreeSet::new();
         while let Some(head) = heads.pop() {
-            let lower = self.terms.downstream(&head, epoch).into_iter();
-            heads.extend(lower.filter(|asset| head != ROOT && below.insert(asset.clone())));
+            if head == ROOT {
+                continue;
+            }
+            for asset in self.terms.downstream(&head, epoch) {
+                if below.insert(asset.clone()) {
+                    heads.push(asset);
+                }
+            }
         }
         below.contains(member)
     }
 }
 
 impl View<'_> {
-    /// The members and epochs that an action's dated items expose, or all its items.
-    pub(super) fn exposed(&self, action: &Action, only_dated: bool) -> BTreeSet<(String, u64)> {
-        let mut exposed = self.commitments();
-        if !exposed.is_empty() {
-            let before = Trial::of(self.oracle);
-            let mut after = Trial::of(self.oracle);
-            for item in action.items() {
-                self.try_item(&mut after, item, only_dated);
-            }
-            exposed.retain(|(member, epoch)| {
-                after.has_contract_above(member, *epoch) && !before.has_contract_above(member, *epoch)
-            });
+    /// The members and epochs that these items of an action expose.
+    pub(super) fn exposed(&self, action: &Action, items: Items) -> BTreeSet<(String, u64)> {
+        let mut committed = self.commitments();
+        if committed.is_empty() {
+            return committed;
         }
-        exposed
+
+        let before = Trial::of(self.oracle);
+        let mut after = Trial::of(self.oracle);
+        for item in action.items() {
+            self.try_item(&mut after, item, items);
+        }
+        committed.retain(|(member, epoch)| {
+            after.has_contract_above(member, *epoch) && !before.has_contract_above(member, *epoch)
+        });
+        committed
     }
 
+    /// The members that are committed, each with the epoch.
     fn commitments(&self) -> BTreeSet<(String, u64)> {
         let oracle = self.oracle;
-        let mut all = BTreeSet::new();
+        let mut committed = BTreeSet::new();
         if oracle.in_force < Rules::Five {
-            return all;
+            return committed;
         }
-        let (now, epoch_ms) = oracle.clock;
-        let is_protected = |epoch: u64| epoch * epoch_ms > now && (epoch + 1) * epoch_ms <= now + TWO_DAYS_MS;
-        for (list, _) in oracle.books.values().flat_map(|book| book.values()) {
+
+        let now_ms = oracle.now_ms();
+        let epoch_ms = oracle.epoch_ms();
+        let is_protected =
+            |epoch: u64| epoch * epoch_ms > now_ms && (epoch + 1) * epoch_ms <= now_ms + PROTECTION_MS;
+        for SaltedList { list, .. } in oracle.books.values().flat_map(|book| book.values()) {
             if is_protected(list.epoch) && !list.orders.is_empty() {
-                all.insert((list.asset.clone(), list.epoch));
+                committed.insert((list.asset.clone(), list.epoch));
             }
         }
-        for clearing in oracle
-            .clearings
-            .values()
-            .filter(|one| one.volume > 0 && is_protected(one.epoch))
-        {
-            let [earlier, later] = [0..=clearing.epoch, clearing.epoch..=u64::MAX].map(|epochs| {
-                let others = oracle
-                    .clearings
-                    .values()
-                    .filter(|other| other.market == clearing.market && epochs.contains(&other.epoch));
-                BTreeSet::from_iter(
-                    others
-                        .flat_map(|other| other.fills())
-                        .map(|fill| &fill.placed.asset),
-                )
-            });
-            all.extend(
-                earlier
-                    .intersection(&later)
-                    .map(|member| ((*member).clone(), clearing.epoch)),
-            );
+
+        // In a cleared epoch, a member is committed from its first to its last fill in that market.
+        for clearing in oracle.clearings.values() {
+            if clearing.volume > 0 && is_protected(clearing.epoch) {
+                let earlier = self.members_with_fills(&clearing.market, 0..=clearing.epoch);
+                let later = self.members_with_fills(&clearing.market, clearing.epoch..=u64::MAX);
+                for &member in earlier.intersection(&later) {
+                    committed.insert((member.clone(), clearing.epoch));
+                }
+            }
         }
-        all
+        committed
+    }
+
+    fn members_with_fills(&self, market: &str, epochs: RangeInclusive<u64>) -> BTreeSet<&String> {
+        let all = self.oracle.clearings.values();
+        let clearings = all.filter(|clearing| clearing.market == market && epochs.contains(&clearing.epoch));
+        let fills = clearings.flat_map(Clearing::fills);
+        fills.map(|fill| &fill.placed.asset).collect()
     }
 
     /// Applies an item. Returns `None` if it doesn't count, or is impossible.
-    fn try_item(&self, trial: &mut Trial, item: &Action, only_dated: bool) -> Option<()> {
-        let next = current_epoch(self.oracle) + 1;
-        let date = |given: Option<u64>| given.or((!only_dated).then_some(next));
+    fn try_item(&self, trial: &mut Trial, item: &Action, items: Items) -> Option<()> {
+        let date = |given: Option<u64>| match items {
+            Items::Dated => given,
+            Items::All => given.or(Some(self.oracle.next_epoch())),
+        };
+
         match item {
             Action::UpsertAsset {
                 asset,
@@ -135,8 +157,13 @@ impl View<'_> {
                 change,
                 valid_from,
             } => {
-                let end = (next + self.notice(self.oracle.ppa(contract)?)).min(EPOCHS - 1);
-                let first = date(valid_from.or((change == "cancel").then_some(end)))?;
+                // A cancellation can expose a member only by a revival, which counts as dated.
+                let earliest_end = self.earliest_end(self.oracle.ppa(contract)?);
+                let first = if change == "cancel" {
+                    valid_from.unwrap_or(earliest_end)
+                } else {
+                    date(*valid_from)?
+                };
                 trial.terms.change_contract(contract, change, Some(first)).ok()?;
             }
             Action::Confirm { contract, terms } => {
@@ -145,10 +172,10 @@ impl View<'_> {
                     .proposals
                     .get(contract)
                     .is_none_or(|proposal| proposal.dated);
-                let first = self
-                    .confirmed_from(contract, terms)
-                    .ok()
-                    .filter(|_| is_dated || !only_dated)?;
+                if !is_dated && items == Items::Dated {
+                    return None;
+                }
+                let first = self.confirmed_from(contract, terms).ok()?;
                 trial
                     .terms
                     .change_contract(contract, "confirm", Some(first))

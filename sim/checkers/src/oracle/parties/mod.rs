@@ -18,7 +18,8 @@ mod roles;
 mod state;
 mod usage;
 
-pub(super) use decision::{Allowed, Decision};
+pub(super) use budgets::AssetFields;
+pub(super) use decision::{Allowed, Decision, Deferral};
 pub(super) use past::Past;
 pub(super) use roles::View;
 pub use state::Parties;

@@ -1,12 +1,12 @@
-//! Decides which actions a key's own roles allow.
+//! Decides which actions a key's own roles allow (docs/reference/rules.md, "Keys" and "Roles").
 
 use std::collections::BTreeMap;
 
-use super::state::{Parties, current_epoch};
+use super::state::Parties;
 use crate::oracle::digest::{Key, hex};
 use crate::oracle::entry::Action;
 use crate::oracle::grant::{AccessChange, Scope};
-use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms};
+use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms, refuse_if};
 use crate::oracle::orders::{MarketAction, check_lists};
 use crate::oracle::versions::Replacement;
 
@@ -51,24 +51,25 @@ impl View<'_> {
         action: &Action,
         is_signed: impl Fn() -> bool,
     ) -> Refused {
-        match self.may(key, action) {
-            _ if self.parties.revoked.contains(key) => "signer_revoked".into(),
-            _ if self.parties.joint && !is_signed() => "bad_signature".into(),
-            Err(refusal) if self.parties.joint => refusal,
-            _ => "unknown_signer".into(),
+        if self.parties.revoked.contains(key) {
+            return "signer_revoked".into();
         }
+        if self.parties.joint {
+            if !is_signed() {
+                return "bad_signature".into();
+            }
+            if let Err(refusal) = self.may(key, action) {
+                return refusal;
+            }
+        }
+        "unknown_signer".into()
     }
 
     /// Whether a key's roles allow an action.
     pub(super) fn may(&self, key: &Key, action: &Action) -> Result<(), Refused> {
         let on = |role: &str, asset: &str| self.role(key, role, Scope::Asset(asset.to_owned()));
         let may_seal = |asset: &str, epoch: u64| on("operator", asset).and(self.has_ended(epoch));
-        let sides =
-            |terms: &Terms| [&terms.asset, &terms.partner].map(|side| self.parties.operates(key, side));
-        let both = |terms: &Terms| match sides(terms) {
-            [true, true] => Ok(()),
-            _ => Err("needs_both_sides".to_owned()),
-        };
+
         match action {
             Action::Batch { items } => items.iter().enumerate().try_for_each(|(position, item)| {
                 self.may(key, item)
@@ -81,11 +82,18 @@ impl View<'_> {
             }
             Action::SetMeritOrder { asset, .. } | Action::Record(asset, _) => on("operator", asset),
             Action::AddContract { terms, .. } | Action::Propose { terms, .. }
-                if sides(terms) == [false; 2] =>
+                if !self.operates_a_side(key, terms) =>
             {
                 on("operator", &terms.asset)
             }
-            Action::AddContract { terms, .. } => both(terms),
+            Action::AddContract { terms, .. } => self.check_both_sides(key, terms),
+            Action::Propose { .. } => Ok(()),
+            Action::ChangeContract { contract, .. }
+            | Action::Confirm { contract, .. }
+            | Action::Replace(Replacement { contract, .. }) => {
+                self.may_change_contract(key, action, contract)
+            }
+
             Action::Market(
                 MarketAction::SetTerms(market, _)
                 | MarketAction::Admit(market, _)
@@ -94,30 +102,11 @@ impl View<'_> {
             Action::Market(MarketAction::SetOrders(lists)) => {
                 check_lists(lists, |list, _| on("operator", &list.asset))
             }
-            Action::Propose { .. } => Ok(()),
-            Action::ChangeContract { contract, .. }
-            | Action::Confirm { contract, .. }
-            | Action::Replace(Replacement { contract, .. }) => {
-                let terms = &self.contract(contract)?.terms;
-                if sides(terms) == [false; 2] {
-                    // The refusal names no side, because the signer may not learn the contract's parties.
-                    return Err("missing_role".into());
-                }
-                match (action, self.parties.proposals.get(&terms.id)) {
-                    (Action::Replace(_), _) => Ok(()),
-                    (Action::ChangeContract { change, .. }, _) if change != "confirm" => Ok(()),
-                    (Action::Confirm { .. }, Some(proposal))
-                        if self.parties.operates(key, &proposal.offered_to) =>
-                    {
-                        Ok(())
-                    }
-                    _ => both(terms),
-                }
-            }
+
             Action::Settle { settlements: values } | Action::SetTotals { totals: values, .. } => {
                 values.iter().try_for_each(|value| {
                     on("metering", &value.meter)?;
-                    let sealed = value.autoseal.and_then(|offset| value.epoch.checked_sub(offset));
+                    let sealed = value.autosealed_epoch();
                     sealed.map_or(Ok(()), |epoch| may_seal(&value.meter, epoch))
                 })
             }
@@ -132,17 +121,19 @@ impl View<'_> {
             Action::Allow(all) => all
                 .iter()
                 .try_for_each(|allowance| on("metering", &allowance.meter)),
+
             Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => may_seal(asset, *epoch),
             Action::SealEpoch { epoch, under } => match under.as_deref() {
-                None if self.is_node(key) => self.is_due(*epoch),
+                None if self.is_node(key) => refuse_if(!self.is_due(*epoch), "not_due"),
                 None | Some(ROOT) => self.role(key, "operator", Scope::All).and(self.has_ended(*epoch)),
                 Some(asset) => may_seal(asset, *epoch),
             },
             Action::SealEpochs { last, .. } => {
                 self.role(key, "operator", Scope::All).and(self.has_ended(*last))
             }
-            Action::Approve { asset, .. } if self.audits(key, asset) => Ok(()),
-            Action::Approve { .. } => Err("not_auditor".into()),
+            Action::Approve { asset, .. } => refuse_if(!self.audits(key, asset), "not_auditor"),
+
+            // These need no role. Their execution checks the signer.
             Action::KnowRules { .. }
             | Action::Cosign(_)
             | Action::Endorse { .. }
@@ -161,6 +152,46 @@ impl View<'_> {
         }
     }
 
+    /// Whether a key's roles allow this action, which changes, confirms or replaces the contract `id`.
+    fn may_change_contract(&self, key: &Key, action: &Action, id: &str) -> Result<(), Refused> {
+        let terms = &self.contract(id)?.terms;
+        // The refusal names no side, because the signer may not learn the contract's parties.
+        refuse_if(!self.operates_a_side(key, terms), "missing_role")?;
+
+        let one_side_suffices = match action {
+            Action::ChangeContract { change, .. } => change != "confirm",
+            Action::Confirm { .. } => {
+                let proposal = self.parties.proposals.get(&terms.id);
+                proposal.is_some_and(|proposal| self.parties.operates(key, &proposal.offered_to))
+            }
+            // A replacement then waits for the other side's signature.
+            _ => true,
+        };
+        if one_side_suffices {
+            return Ok(());
+        }
+        self.check_both_sides(key, terms)
+    }
+
+    pub(super) fn operates_a_side(&self, key: &Key, terms: &Terms) -> bool {
+        terms.sides().iter().any(|side| self.parties.operates(key, side))
+    }
+
+    fn check_both_sides(&self, key: &Key, terms: &Terms) -> Result<(), Refused> {
+        let operates_both = self.any_operates_all(&[*key], &terms.sides());
+        refuse_if(!operates_both, "needs_both_sides")
+    }
+
+    /// Whether one of the keys operates all the assets.
+    pub(super) fn any_operates_all(&self, keys: &[Key], assets: &[&String]) -> bool {
+        keys.iter()
+            .any(|key| assets.iter().all(|asset| self.parties.operates(key, asset)))
+    }
+
+    pub(super) fn any_operates(&self, keys: &[Key], asset: &str) -> bool {
+        keys.iter().any(|key| self.parties.operates(key, asset))
+    }
+
     /// The meters for which an action books values, each with the first epoch that it affects.
     pub(super) fn values(&self, action: &Action) -> Vec<(String, u64)> {
         match action {
@@ -177,7 +208,7 @@ impl View<'_> {
             }
             Action::UpdateReading { meter, .. } => {
                 let last = self.oracle.readings.get(meter).into_iter();
-                last.map(|last| (meter.clone(), last.time / self.oracle.clock.1))
+                last.map(|last| (meter.clone(), last.time / self.oracle.epoch_ms()))
                     .collect()
             }
             _ => Vec::new(),
@@ -219,21 +250,13 @@ impl View<'_> {
     }
 
     fn has_ended(&self, epoch: u64) -> Result<(), Refused> {
-        if epoch < current_epoch(self.oracle) {
-            Ok(())
-        } else {
-            Err("epoch_not_ended".into())
-        }
+        refuse_if(epoch >= self.oracle.current_epoch(), "epoch_not_ended")
     }
 
-    pub(super) fn is_due(&self, epoch: u64) -> Result<(), Refused> {
-        match self.parties.policy {
-            Some(policy)
-                if policy.auto && epoch.saturating_add(policy.grace) < current_epoch(self.oracle) =>
-            {
-                Ok(())
-            }
-            _ => Err("not_due".into()),
-        }
+    /// Whether nodes may seal an epoch by themselves ("Sealing policy").
+    pub(super) fn is_due(&self, epoch: u64) -> bool {
+        let current = self.oracle.current_epoch();
+        let policy = self.parties.policy;
+        policy.is_some_and(|policy| policy.auto && epoch.saturating_add(policy.grace) < current)
     }
 }

@@ -8,12 +8,14 @@ use super::usage::Usage;
 use crate::oracle::digest::{Hash, Key};
 use crate::oracle::entry::{Action, Envelope, Genesis};
 use crate::oracle::grant::{AccessChange, Grant, Policy, Scope};
-use crate::oracle::model::{Oracle, Refused, Rules, Terms};
+use crate::oracle::model::{DAY_MS, HOUR_MS, MAX_EPOCH, Oracle, Refused, Rules, Terms, refuse_if};
 
-const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
-/// The exclusive upper bound of epochs and notice periods.
-pub(super) const EPOCHS: u64 = 1 << 40;
+const PROPOSAL_LIFETIME_MS: u64 = 30 * DAY_MS;
+const PENDING_LIFETIME_MS: u64 = 30 * DAY_MS;
+const MAX_PENDING_PER_KEY: usize = 256;
+const MAX_PENDING_BYTES_PER_KEY: usize = 16 << 20;
+/// What an upserted asset, a metadata field or a contract of a merit order adds to a pending action's size.
+const PENDING_ITEM_BYTES: usize = 256;
 
 /// The keys' rights, and the proposals, pending actions, allowances and records.
 #[derive(Clone, Debug, Default)]
@@ -30,7 +32,7 @@ pub struct Parties {
     pub(super) gateways: BTreeSet<Key>,
     pub(super) policy: Option<Policy>,
     /// The correction window while there is no policy.
-    first_window: u64,
+    default_window: u64,
     pub(super) proposals: BTreeMap<String, Proposal>,
     pending: BTreeMap<Hash, Pending>,
     pub(in crate::oracle) allowances: Allowances,
@@ -41,35 +43,56 @@ pub struct Parties {
 /// The state of a proposal, beyond that of its contract.
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
+    /// The notice period, in epochs.
     pub(super) notice: u64,
-    pub(super) offered_to: String,
     /// Whether it named a `valid_from`.
     pub(super) dated: bool,
-    pub(super) key: Key,
-    pub(super) confirmed_by: Option<Key>,
+    /// The side for which it was proposed.
     pub(super) offered_by: String,
+    /// The side whose operator can confirm it.
+    pub(super) offered_to: String,
+    pub(super) proposed_by: Key,
+    pub(super) confirmed_by: Option<Key>,
     /// Under rules 3: the last moment at which it can be confirmed, unless it has lapsed.
-    pub(super) open_until: Option<u64>,
+    open_until: Option<u64>,
 }
 
+impl Proposal {
+    pub(super) fn has_lapsed(&self, now_ms: u64) -> bool {
+        self.open_until.is_none_or(|last_ms| last_ms < now_ms)
+    }
+}
+
+/// An action that lacks signatures ("Pending actions").
 #[derive(Clone, Debug)]
 struct Pending {
     action: Action,
-    expires: u64,
+    expires_ms: u64,
+    /// Whether it was executed with a later date, which the missing signatures can bring forward.
     deferred: bool,
     bytes: usize,
     signers: BTreeSet<Key>,
 }
 
 impl Pending {
-    fn is_open(&self, now: u64) -> bool {
-        now <= self.expires && !self.signers.is_empty()
+    fn is_open(&self, now_ms: u64) -> bool {
+        now_ms <= self.expires_ms && !self.signers.is_empty()
     }
 }
 
-/// The epoch of the ledger's time.
-pub(super) fn current_epoch(oracle: &Oracle) -> u64 {
-    oracle.clock.0 / oracle.clock.1
+/// The size with which an action counts towards a key's pending ones ("Limits").
+fn pending_bytes(envelope: &Envelope, rules: Rules) -> usize {
+    let encoded_bytes = envelope.action_bytes.len();
+    if rules < Rules::Four {
+        return encoded_bytes;
+    }
+
+    let counted_items = envelope.action.items().iter().map(|item| match item {
+        Action::UpsertAsset { metadata, .. } => 1 + metadata.len(),
+        Action::SetMeritOrder { contracts, .. } => contracts.len(),
+        _ => 0,
+    });
+    encoded_bytes + PENDING_ITEM_BYTES * counted_items.sum::<usize>()
 }
 
 /// The rules, contracts and grants that an action changes.
@@ -95,12 +118,9 @@ fn subjects(action: &Action, oracle: &Oracle) -> BTreeSet<(&'static str, String)
     action.items().iter().flat_map(of_item).collect()
 }
 
-fn require(condition: bool, code: &str) -> Result<(), Refused> {
-    condition.then_some(()).ok_or_else(|| code.to_owned())
-}
-
 impl Parties {
     pub(in crate::oracle) fn of(genesis: &Genesis) -> Parties {
+        // The defaults of "Sealing policy". Other clusters start without a policy, but have the same window.
         let epochs = |ms: u64| ms.div_ceil(genesis.epoch_ms.max(1));
         let policy = Policy {
             auto: true,
@@ -113,7 +133,7 @@ impl Parties {
             development: genesis.development,
             gateways: genesis.gateways.iter().copied().collect(),
             policy: genesis.joint.then_some(policy),
-            first_window: policy.window,
+            default_window: policy.window,
             ..Parties::default()
         }
     }
@@ -143,31 +163,35 @@ impl Parties {
         self.gateways.contains(key) || (!self.joint && self.admins.contains(key))
     }
 
+    fn may_propose_for(&self, key: &Key, side: &str) -> bool {
+        self.is_gateway(key) || self.operates(key, side)
+    }
+
     /// How many more admins must sign an admin action that has these signers.
     pub(super) fn admins_missing(&self, signers: &BTreeSet<Key>) -> usize {
         let signed = signers.iter().filter(|key| self.admins.contains(*key)).count();
-        let enough = |count: usize| count > 0 && (!self.joint || 2 * count > self.admins.len());
-        (0..).find(|more| enough(signed + more)).unwrap_or_default()
+        let needed = if self.joint { self.admins.len() / 2 + 1 } else { 1 };
+        needed.saturating_sub(signed)
     }
 
     /// Whether values of an epoch are older than the correction window.
     pub(super) fn is_beyond_window(&self, epoch: u64, current: u64) -> bool {
-        let window = self.policy.map_or(self.first_window, |policy| policy.window);
+        let window = self.policy.map_or(self.default_window, |policy| policy.window);
         epoch.saturating_add(window) < current
     }
 
     /// The signers of the pending action with this digest.
-    pub(super) fn signers(&self, action: &Hash, now: u64) -> BTreeSet<Key> {
-        let open = self.pending.get(action).filter(|pending| pending.is_open(now));
+    pub(super) fn signers(&self, action: &Hash, now_ms: u64) -> BTreeSet<Key> {
+        let open = self.pending.get(action).filter(|pending| pending.is_open(now_ms));
         open.map(|pending| pending.signers.clone()).unwrap_or_default()
     }
 
     /// The signers of this action, if it is pending.
-    pub(super) fn signers_of(&self, action: &Action, now: u64) -> impl Iterator<Item = &Key> {
+    pub(super) fn signers_of(&self, action: &Action, now_ms: u64) -> impl Iterator<Item = &Key> {
         let open = self
             .pending
             .values()
-            .filter(move |pending| pending.is_open(now) && pending.action == *action);
+            .filter(move |pending| pending.is_open(now_ms) && pending.action == *action);
         open.flat_map(|pending| &pending.signers)
     }
 
@@ -178,24 +202,22 @@ impl Parties {
         action: &Hash,
         oracle: &Oracle,
     ) -> Result<(), Refused> {
-        let overhead = envelope.action.items().iter().map(|item| match item {
-            _ if oracle.in_force < Rules::Four => 0,
-            Action::UpsertAsset { metadata, .. } => 256 + 256 * metadata.len(),
-            Action::SetMeritOrder { contracts, .. } => 256 * contracts.len(),
-            _ => 0,
-        });
-        let bytes = envelope.action_bytes.len() + overhead.sum::<usize>();
+        let bytes = pending_bytes(envelope, oracle.in_force);
         let key = &envelope.signer;
-        let now = oracle.clock.0;
-        self.pending.retain(|_, pending| pending.is_open(now));
+        let now_ms = oracle.now_ms();
+        self.pending.retain(|_, pending| pending.is_open(now_ms));
+
+        // The bounds apply only to starting a pending action, and not to joining one.
         if !self.pending.contains_key(action) {
             let own = || self.pending.values().filter(|own| own.signers.contains(key));
             let all_bytes = bytes + own().map(|own| own.bytes).sum::<usize>();
-            require(own().count() < 256 && all_bytes <= 16 << 20, "too_many_pending")?;
+            let is_full = own().count() >= MAX_PENDING_PER_KEY || all_bytes > MAX_PENDING_BYTES_PER_KEY;
+            refuse_if(is_full, "too_many_pending")?;
         }
+
         let pending = self.pending.entry(*action).or_insert(Pending {
             action: envelope.action.clone(),
-            expires: now + 30 * DAY_MS,
+            expires_ms: now_ms + PENDING_LIFETIME_MS,
             deferred: false,
             bytes,
             signers: BTreeSet::new(),
@@ -217,52 +239,56 @@ impl Parties {
     }
 
     /// The pending action with this digest.
-    pub(in crate::oracle) fn pending_action(&self, action: &Hash, now: u64) -> Option<&Action> {
-        let open = self.pending.get(action).filter(|pending| pending.is_open(now));
+    pub(in crate::oracle) fn pending_action(&self, action: &Hash, now_ms: u64) -> Option<&Action> {
+        let open = self.pending.get(action).filter(|pending| pending.is_open(now_ms));
         open.map(|pending| &pending.action)
     }
 
-    pub(super) fn is_deferred(&self, action: &Action, now: u64) -> bool {
+    pub(super) fn is_deferred(&self, action: &Action, now_ms: u64) -> bool {
         self.pending
             .values()
-            .any(|pending| pending.deferred && pending.is_open(now) && pending.action == *action)
+            .any(|pending| pending.deferred && pending.is_open(now_ms) && pending.action == *action)
     }
 
-    /// Marks a pending action as deferred. It can be brought forward until the time `before`, exclusive.
-    pub(in crate::oracle) fn defer(&mut self, action: &Hash, before: u64) {
+    /// Marks a pending action as deferred. It can be brought forward until just before the deadline.
+    pub(in crate::oracle) fn defer(&mut self, action: &Hash, deadline_ms: u64) {
         if let Some(pending) = self.pending.get_mut(action) {
             pending.deferred = true;
-            pending.expires = pending.expires.min(before - 1);
+            pending.expires_ms = pending.expires_ms.min(deadline_ms - 1);
         }
     }
 
-    /// Updates proposals, allowances and deferred actions after an action was executed. `adopted` is true if it put rules 3 in force.
+    /// Updates proposals, allowances and deferred actions after an action was executed.
     pub(in crate::oracle) fn after_execution(
         &mut self,
         action: &Action,
         lapsing: &[String],
-        adopted: bool,
+        rules_before: Rules,
         oracle: &Oracle,
     ) {
-        let now = oracle.clock.0;
+        let now_ms = oracle.now_ms();
+
+        // Proposals lapse only from rules 3 on, so their lifetime starts anew with the adoption.
+        let restarts_lifetimes = rules_before < Rules::Three && oracle.in_force > rules_before;
         let mut proposals = std::mem::take(&mut self.proposals);
         for (id, proposal) in &mut proposals {
-            if lapsing.contains(id)
-                || !(self.is_gateway(&proposal.key) || self.operates(&proposal.key, &proposal.offered_by))
-            {
+            if lapsing.contains(id) || !self.may_propose_for(&proposal.proposed_by, &proposal.offered_by) {
                 proposal.open_until = None;
-            } else if adopted {
-                proposal.open_until = Some(now + 30 * DAY_MS);
+            } else if restarts_lifetimes {
+                proposal.open_until = Some(now_ms + PROPOSAL_LIFETIME_MS);
             }
         }
         self.proposals = proposals;
+
+        // A deferred change can't be brought forward once its rule, contract or grant has changed again.
         self.pending.retain(|_, pending| {
             !pending.deferred || subjects(&pending.action, oracle).is_disjoint(&subjects(action, oracle))
         });
+
         if let Action::SetTotals { totals, .. } = action
-            && let Some(left) = self.allowances.after(totals, now)
+            && let Some(remaining) = self.allowances.after(totals, now_ms)
         {
-            self.allowances = left;
+            self.allowances = remaining;
         }
     }
 
@@ -274,72 +300,79 @@ impl Parties {
             .any(|grant| grant.key == *key && counts(&grant.role))
     }
 
-    /// Executes a change. `node_keys` contains every key that a node ever had.
+    /// Executes a change, with the refusals listed in "Keys". `node_keys` are all that any node ever had.
     pub(in crate::oracle) fn change(
         &mut self,
         change: &AccessChange,
         signer: &Key,
         node_keys: &BTreeSet<Key>,
         rules: Rules,
-        now: u64,
+        now_ms: u64,
     ) -> Result<(), Refused> {
         let is_free = |key: &Key| !self.revoked.contains(key) && !node_keys.contains(key);
+
         match change {
             AccessChange::Grant(grant) => {
-                require(is_free(&grant.key), "key_taken")?;
+                refuse_if(!is_free(&grant.key), "key_taken")?;
                 self.grants.insert(grant.clone());
             }
-            AccessChange::Revoke(grant) => require(self.grants.remove(grant), "unknown_grant")?,
+            AccessChange::Revoke(grant) => {
+                let was_granted = self.grants.remove(grant);
+                refuse_if(!was_granted, "unknown_grant")?;
+            }
             AccessChange::SetAdmins(admins) => {
-                require(!admins.is_empty(), "last_admin")?;
-                require(admins.iter().all(is_free), "key_taken")?;
+                refuse_if(admins.is_empty(), "last_admin")?;
+                refuse_if(!admins.iter().all(is_free), "key_taken")?;
                 self.admins = admins.iter().copied().collect();
             }
             AccessChange::ReplaceKey(old, new) => {
-                require(self.has_rights(old), "unknown_key")?;
-                require(
-                    new.is_none_or(|new| {
-                        is_free(&new)
-                            && new != *old
-                            && !self.admins.contains(&new)
-                            && !self.gateways.contains(&new)
-                            && !self.is_taken(&new, rules)
-                    }),
-                    "key_taken",
-                )?;
+                refuse_if(!self.has_rights(old), "unknown_key")?;
+                if let Some(new) = new {
+                    let is_in_use = new == old
+                        || self.admins.contains(new)
+                        || self.gateways.contains(new)
+                        || self.is_taken(new, rules);
+                    refuse_if(is_in_use || !is_free(new), "key_taken")?;
+                }
                 self.replace(old, *new)?;
             }
             AccessChange::SetPolicy(policy) => self.policy = Some(*policy),
             AccessChange::SetLimits(key, reset, values) => {
-                let is_valid = |(name, value): &(String, u64)| {
-                    *value < 1 << 53 && (*value > 0 || name == "horizon_epochs")
-                };
-                require(values.iter().all(is_valid), "out_of_range")?;
-                let has_limits = self.usage.limits.keys().any(|(whose, _)| whose == key);
-                require(
-                    has_limits || key.is_none_or(|key| self.has_grants(&key) && !self.is_gateway(&key)),
-                    "unknown_key",
-                )?;
+                self.check_limits(*key, values)?;
                 self.usage.limits = self.usage.limits_after(*key, *reset, values);
             }
             AccessChange::Withdraw(action) => {
-                let open = self
-                    .pending
-                    .get_mut(action)
-                    .filter(|pending| pending.is_open(now));
-                require(
-                    open.is_some_and(|pending| pending.signers.remove(signer)),
-                    "unknown_pending",
-                )?;
+                let pending = self.pending.get_mut(action);
+                let open = pending
+                    .filter(|pending| pending.is_open(now_ms))
+                    .ok_or("unknown_pending")?;
+                let had_signed = open.signers.remove(signer);
+                refuse_if(!had_signed, "unknown_pending")?;
             }
         }
         Ok(())
     }
 
+    /// Checks new limits for a key, or new defaults.
+    fn check_limits(&self, key: Option<Key>, values: &[(String, u64)]) -> Result<(), Refused> {
+        let is_valid =
+            |(name, value): &(String, u64)| *value < 1 << 53 && (*value > 0 || name == "horizon_epochs");
+        refuse_if(!values.iter().all(is_valid), "out_of_range")?;
+
+        if let Some(key) = key {
+            let has_settings = self.usage.limits.keys().any(|(holder, _)| *holder == Some(key));
+            let is_limited = self.has_grants(&key) && !self.is_gateway(&key);
+            refuse_if(!has_settings && !is_limited, "unknown_key")?;
+        }
+        Ok(())
+    }
+
+    /// Revokes a key, and passes its rights to the new one, if there is one.
     fn replace(&mut self, old: &Key, new: Option<Key>) -> Result<(), Refused> {
         let successor = |key: &Key| if key == old { new } else { Some(*key) };
         let admins: BTreeSet<Key> = self.admins.iter().filter_map(successor).collect();
-        require(!admins.is_empty(), "last_admin")?;
+        refuse_if(admins.is_empty(), "last_admin")?;
+
         self.admins = admins;
         self.gateways = self.gateways.iter().filter_map(successor).collect();
         let passed_on = |grant: &Grant| {
@@ -347,6 +380,7 @@ impl Parties {
             Some(Grant { key, ..grant.clone() })
         };
         self.grants = self.grants.iter().filter_map(passed_on).collect();
+
         for pending in self.pending.values_mut() {
             pending.signers.remove(old);
         }
@@ -364,27 +398,30 @@ impl Parties {
         priority: i64,
         notice: u64,
     ) -> Result<u64, Refused> {
-        let (offered_by, offered_to) = if self.is_gateway(signer) || self.operates(signer, &terms.asset) {
+        let (offered_by, offered_to) = if self.may_propose_for(signer, &terms.asset) {
             (&terms.asset, &terms.partner)
         } else {
             (&terms.partner, &terms.asset)
         };
         let stored = Terms {
-            valid_from: terms.valid_from.or(Some(current_epoch(oracle) + 1)),
+            valid_from: terms.valid_from.or(Some(oracle.next_epoch())),
             ..terms.clone()
         };
+
+        // The refusals of any new contract come first, so it is added to a copy.
         let mut draft = oracle.clone();
         let valid_from = draft.add_contract(stored, "proposed", priority)?;
-        require(notice < EPOCHS, "out_of_range")?;
-        require(oracle.known(offered_to), "unknown_asset")?;
+        refuse_if(notice > MAX_EPOCH, "out_of_range")?;
+        refuse_if(!oracle.known(offered_to), "unknown_asset")?;
+
         *oracle = draft;
         let proposal = Proposal {
             notice,
             offered_to: offered_to.clone(),
-            key: *signer,
+            proposed_by: *signer,
             confirmed_by: None,
             offered_by: offered_by.clone(),
-            open_until: Some(oracle.clock.0 + 30 * DAY_MS),
+            open_until: Some(oracle.now_ms() + PROPOSAL_LIFETIME_MS),
             dated: terms.valid_from.is_some(),
         };
         self.proposals.insert(terms.id.clone(), proposal);
