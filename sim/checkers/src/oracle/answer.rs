@@ -3,9 +3,17 @@
 use std::fmt;
 
 use super::allocation::Mix;
+use super::digest::hex;
 use super::entry::{Action, Key, Settlement};
-use super::model::{self, Oracle, Reading, Rule, Rules, Seal};
+use super::model::{Oracle, ROOT, Reading, Refused, Rule, Rules, Seal, refuse_if};
 use super::reading::marks;
+
+/// The largest magnitude of a settlement's energy and CO2.
+const MAX_SETTLEMENT: i128 = 1 << 40;
+/// How many epochs a `SealEpochs` may name.
+const MAX_RANGE_EPOCHS: u64 = 64;
+/// A `SealEpochs` stops after the epoch in which it reaches this many seals.
+const MAX_RANGE_SEALS: usize = 256;
 
 /// The outcome of an action.
 #[derive(Clone, Debug, PartialEq)]
@@ -147,23 +155,19 @@ impl fmt::Display for Answer {
     }
 }
 
-const LARGEST_SETTLEMENT: i128 = 1 << 40;
-
-fn refused(code: &str) -> Answer {
-    Answer::Refused(code.to_owned())
-}
-
-/// Executes an action and returns its answer. Batches and actions on nodes, keys, proposals and markets are handled by [`super::book`].
-pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
+/// Executes an action and returns its answer. Batches and actions on nodes, keys, proposals and markets are
+/// handled by [`super::book`].
+pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Result<Answer, Refused> {
     let has_dated_terms = oracle.in_force >= Rules::Two;
-    let changed = |result: Result<u64, String>| match result {
-        Err(code) => Answer::Refused(code),
-        Ok(valid_from) if has_dated_terms => Answer::From(valid_from),
-        Ok(_) => Answer::Done,
+    let changed = |valid_from: u64| {
+        if has_dated_terms {
+            Answer::From(valid_from)
+        } else {
+            Answer::Done
+        }
     };
-    let sealed = |result: Result<Seal, String>| {
-        result.map_or_else(Answer::Refused, |seal| Answer::Sealed(seal.into()))
-    };
+    let sealed = |seal: Seal| Answer::Sealed(seal.into());
+
     match action {
         Action::UpsertAsset {
             asset,
@@ -172,52 +176,44 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             ..
         } => {
             let valid_from = oracle.rule_from(asset, *valid_from);
-            let set = match rule.clone() {
-                Some([from, to]) => oracle.upsert(asset, Rule { from, to }, valid_from),
-                None => {
-                    oracle.name(asset);
-                    Ok(())
-                }
-            };
-            changed(set.map(|()| valid_from))
+            match rule.clone() {
+                Some([from, to]) => oracle.upsert(asset, Rule { from, to }, valid_from)?,
+                None => oracle.name(asset),
+            }
+            Ok(changed(valid_from))
         }
         Action::AddContract {
             terms,
             status,
             priority,
-        } => changed(oracle.add_contract(terms.clone(), status, *priority)),
+        } => oracle.add_contract(terms.clone(), status, *priority).map(changed),
         Action::ChangeContract {
             contract,
             change,
             valid_from,
-        } => changed(oracle.change_contract(contract, change, *valid_from)),
+        } => oracle.change_contract(contract, change, *valid_from).map(changed),
         Action::SetMeritOrder {
             asset,
             contracts,
             valid_from,
-        } => changed(oracle.set_merit_order(asset, contracts, *valid_from)),
-        Action::Replace(new) => changed(oracle.replace_contract(new)),
+        } => oracle.set_merit_order(asset, contracts, *valid_from).map(changed),
+        Action::Replace(new) => oracle.replace_contract(new).map(changed),
+
         Action::SetTotals { totals, flows: None } => set_totals(oracle, totals),
         Action::SetTotals {
             totals,
             flows: Some(flows),
         } => {
-            if let Err(code) = oracle.check_marks(totals, flows) {
-                return Answer::Refused(code);
-            }
-            let answer = set_totals(oracle, totals);
-            if answer.code().is_none() {
-                oracle.marked.extend(marks(totals, flows));
-            }
-            answer
+            oracle.check_marks(totals, flows)?;
+            let answer = set_totals(oracle, totals)?;
+            oracle.marked.extend(marks(totals, flows));
+            Ok(answer)
         }
         Action::Settle { settlements } => settle(oracle, settlements),
         Action::AddRoster { roster, meters } => {
-            if meters.iter().any(|meter| meter == model::ROOT) {
-                return refused("root_is_no_meter");
-            }
+            refuse_if(meters.iter().any(|meter| meter == ROOT), "root_is_no_meter")?;
             oracle.rosters.insert(*roster, meters.clone());
-            Answer::Done
+            Ok(Answer::Done)
         }
         // A roster batch is equivalent to the list of its settlements.
         Action::SettleRoster {
@@ -227,77 +223,59 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             rows,
             totals,
         } => {
-            let Some(meters) = oracle.rosters.get(roster) else {
-                return refused("unknown_roster");
-            };
-            if *totals && oracle.rules_of(*epoch) == Rules::One {
-                return refused("rules_too_old");
-            }
-            let settlements: Option<Vec<Settlement>> = rows
-                .iter()
-                .map(|(position, consumption, co2eq)| {
-                    Some(Settlement {
-                        meter: meters.get(usize::try_from(*position).ok()?)?.clone(),
-                        epoch: *epoch,
-                        consumption: *consumption,
-                        label: label.clone(),
-                        co2eq: *co2eq,
-                        autoseal: None,
-                    })
-                })
-                .collect();
-            match settlements {
-                Some(settlements) if *totals => set_totals(oracle, &settlements),
-                Some(settlements) => settle(oracle, &settlements),
-                None => refused("out_of_range"),
+            let meters = oracle.rosters.get(roster).ok_or("unknown_roster")?;
+            refuse_if(*totals && oracle.rules_of(*epoch) == Rules::One, "rules_too_old")?;
+            let settlements = unpack(meters, *epoch, label, rows).ok_or("out_of_range")?;
+            if *totals {
+                set_totals(oracle, &settlements)
+            } else {
+                settle(oracle, &settlements)
             }
         }
-        Action::Seal { asset, epoch } => sealed(oracle.seal(asset, *epoch)),
-        Action::Correct { asset, epoch } => sealed(oracle.correct(asset, *epoch)),
-        Action::SealEpoch { epoch, under } => oracle
-            .seal_epoch(*epoch, under.as_deref())
-            .map_or_else(Answer::Refused, |(seals, held)| Answer::Epoch(seals, held)),
+
+        Action::Seal { asset, epoch } => oracle.seal(asset, *epoch).map(sealed),
+        Action::Correct { asset, epoch } => oracle.correct(asset, *epoch).map(sealed),
+        Action::SealEpoch { epoch, under } => {
+            let (seals, held) = oracle.seal_epoch(*epoch, under.as_deref())?;
+            Ok(Answer::Epoch(seals, held))
+        }
         Action::SealEpochs { first, last } => seal_range(oracle, *first, *last),
         Action::SetAuditRule {
             asset,
             approvals,
             auditors,
         } => {
+            oracle.check_sealable(asset)?;
             let approvals = usize::try_from(*approvals).unwrap_or(usize::MAX);
-            if asset == model::ROOT {
-                refused("root_not_sealable")
-            } else if !oracle.known(asset) {
-                refused("unknown_asset")
-            } else if approvals > auditors.len() {
-                refused("audit_rule_unsatisfiable")
-            } else {
-                let auditors = auditors.iter().map(|key| super::digest::hex(key)).collect();
-                oracle.audit.insert(asset.clone(), (approvals, auditors));
-                Answer::Done
-            }
+            refuse_if(approvals > auditors.len(), "audit_rule_unsatisfiable")?;
+            let auditors = auditors.iter().map(|key| hex(key)).collect();
+            oracle.audit.insert(asset.clone(), (approvals, auditors));
+            Ok(Answer::Done)
         }
         Action::Approve { asset, epoch } => approve(oracle, asset, *epoch, signer),
+
         Action::UpdateReading {
             meter,
             time,
             reading,
             stage,
-        } => oracle
-            .update_reading(meter, *time, (*reading).into(), *stage)
-            .map_or_else(Answer::Refused, |(last, processed)| {
-                Answer::Reading(last, processed)
-            }),
-        Action::SetDirection { meter, .. } if meter == model::ROOT => refused("root_is_no_meter"),
-        Action::SetDirection { meter, .. } if !oracle.known(meter) => refused("unknown_asset"),
-        Action::SetDirection { meter, fed_in } => {
-            let from = None;
-            let to = fed_in.then(|| model::ROOT.to_owned());
-            oracle.directions.insert(meter.clone(), Rule { from, to });
-            Answer::Done
+        } => {
+            let (last, processed) = oracle.update_reading(meter, *time, (*reading).into(), *stage)?;
+            Ok(Answer::Reading(last, processed))
         }
-        Action::Exchange { meter, time, reading } => oracle
-            .exchange(meter, *time, (*reading).into())
-            .map_or_else(Answer::Refused, |new| Answer::Reading(new, true)),
+        Action::SetDirection { meter, fed_in } => {
+            refuse_if(meter == ROOT, "root_is_no_meter")?;
+            refuse_if(!oracle.known(meter), "unknown_asset")?;
+            // Only the presence of `to` matters. The upstreams still follow each epoch's rule.
+            let to = fed_in.then(|| ROOT.to_owned());
+            oracle.directions.insert(meter.clone(), Rule { from: None, to });
+            Ok(Answer::Done)
+        }
+        Action::Exchange { meter, time, reading } => {
+            let baseline = oracle.exchange(meter, *time, (*reading).into())?;
+            Ok(Answer::Reading(baseline, true))
+        }
+
         // No wildcard: a new action must not be answered "done" by default.
         Action::Batch { .. }
         | Action::Propose { .. }
@@ -312,22 +290,33 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
         | Action::Cosign(_)
         | Action::Record(..)
         | Action::Market(_)
-        | Action::AdoptRules { .. } => Answer::Done,
+        | Action::AdoptRules { .. } => Ok(Answer::Done),
     }
 }
 
-fn set_totals(oracle: &mut Oracle, totals: &[Settlement]) -> Answer {
+/// The settlements of a roster batch, or `None` if a row's position is not in the roster.
+fn unpack(meters: &[String], epoch: u64, label: &str, rows: &[(u32, i64, i64)]) -> Option<Vec<Settlement>> {
+    let settlements = rows.iter().map(|&(position, consumption, co2eq)| {
+        Some(Settlement {
+            meter: meters.get(usize::try_from(position).ok()?)?.clone(),
+            epoch,
+            consumption,
+            label: label.to_owned(),
+            co2eq,
+            autoseal: None,
+        })
+    });
+    settlements.collect()
+}
+
+fn set_totals(oracle: &mut Oracle, totals: &[Settlement]) -> Result<Answer, Refused> {
+    // A batch is atomic, so all of it is checked before anything is booked.
     for s in totals {
-        if s.meter == model::ROOT {
-            return refused("root_is_no_meter");
-        }
-        if oracle.rules_of(s.epoch) == Rules::One {
-            return refused("rules_too_old");
-        }
-        if !in_range(s) {
-            return refused("out_of_range");
-        }
+        refuse_if(s.meter == ROOT, "root_is_no_meter")?;
+        refuse_if(oracle.rules_of(s.epoch) == Rules::One, "rules_too_old")?;
+        refuse_if(!is_in_range(s), "out_of_range")?;
     }
+
     let mut statements = 0;
     let mut booked = 0;
     let mut late = 0;
@@ -341,81 +330,69 @@ fn set_totals(oracle: &mut Oracle, totals: &[Settlement]) -> Answer {
         booked += u64::from(count > 0);
         late += u64::from(is_late);
     }
-    Answer::Totals {
+    Ok(Answer::Totals {
         statements,
         booked,
         late,
-    }
+    })
 }
 
-fn in_range(s: &Settlement) -> bool {
-    [s.consumption, s.co2eq]
-        .map(i128::from)
-        .iter()
-        .all(|figure| figure.abs() <= LARGEST_SETTLEMENT)
+fn is_in_range(s: &Settlement) -> bool {
+    let figures = [s.consumption, s.co2eq].map(i128::from);
+    figures.iter().all(|figure| figure.abs() <= MAX_SETTLEMENT)
 }
 
-fn settle(oracle: &mut Oracle, settlements: &[Settlement]) -> Answer {
+fn settle(oracle: &mut Oracle, settlements: &[Settlement]) -> Result<Answer, Refused> {
     for s in settlements {
-        if s.meter == model::ROOT {
-            return refused("root_is_no_meter");
-        }
-        if !in_range(s) {
-            return refused("out_of_range");
-        }
+        refuse_if(s.meter == ROOT, "root_is_no_meter")?;
+        refuse_if(!is_in_range(s), "out_of_range")?;
     }
+
     for s in settlements {
         oracle.settle(&s.meter, s.epoch, s.consumption.into(), s.co2eq.into(), &s.label);
     }
-    let autoseals = settlements.iter().filter_map(|s| Some((s, s.autoseal?)));
-    Answer::Settled(
-        autoseals
-            .map(|(s, offset)| match s.epoch.checked_sub(offset) {
-                Some(epoch) => oracle.seal(&s.meter, epoch),
-                None => Err("out_of_range".to_owned()),
-            })
-            .collect(),
-    )
+
+    // A refused `autoseal` doesn't undo its settlement (section 9).
+    let mut autoseals = Vec::new();
+    for s in settlements.iter().filter(|s| s.autoseal.is_some()) {
+        autoseals.push(match s.autosealed_epoch() {
+            Some(epoch) => oracle.seal(&s.meter, epoch),
+            None => Err("out_of_range".to_owned()),
+        });
+    }
+    Ok(Answer::Settled(autoseals))
 }
 
 /// The epochs of a `SealEpochs`; `None` if the range is invalid.
 pub(super) fn range_to_seal(first: u64, last: u64) -> Option<std::ops::RangeInclusive<u64>> {
-    (first <= last && last - first < 64).then_some(first..=last)
+    (first <= last && last - first < MAX_RANGE_EPOCHS).then_some(first..=last)
 }
 
-fn seal_range(oracle: &mut Oracle, first: u64, last: u64) -> Answer {
-    let Some(epochs) = range_to_seal(first, last) else {
-        return Answer::Refused("out_of_range".to_owned());
-    };
+fn seal_range(oracle: &mut Oracle, first: u64, last: u64) -> Result<Answer, Refused> {
+    let epochs = range_to_seal(first, last).ok_or("out_of_range")?;
 
     let mut by_epoch = Vec::new();
     for epoch in epochs {
-        let (seals, held) = match oracle.seal_epoch(epoch, None) {
-            Ok(sealed) => sealed,
-            Err(code) => return Answer::Refused(code),
-        };
+        let (seals, held) = oracle.seal_epoch(epoch, None)?;
         by_epoch.push(seals);
-        if !held.is_empty() || by_epoch.iter().flatten().count() >= 256 {
-            return Answer::Epochs(by_epoch, held);
+        if !held.is_empty() || by_epoch.iter().flatten().count() >= MAX_RANGE_SEALS {
+            return Ok(Answer::Epochs(by_epoch, held));
         }
     }
-    Answer::Epochs(by_epoch, Vec::new())
+    Ok(Answer::Epochs(by_epoch, Vec::new()))
 }
 
-fn approve(oracle: &mut Oracle, asset: &str, epoch: u64, signer: &Key) -> Answer {
-    if !oracle.known(asset) {
-        return refused("unknown_asset");
-    }
+fn approve(oracle: &mut Oracle, asset: &str, epoch: u64, signer: &Key) -> Result<Answer, Refused> {
+    refuse_if(!oracle.known(asset), "unknown_asset")?;
     let (_, auditors) = oracle.audit.get(asset).cloned().unwrap_or_default();
-    let signer = super::digest::hex(signer);
-    if !auditors.contains(&signer) {
-        return refused("not_auditor");
-    }
+    let signer = hex(signer);
+    refuse_if(!auditors.contains(&signer), "not_auditor")?;
+
     oracle.approvals.insert((asset.to_owned(), epoch, signer));
     let has_approved = |auditor: &&String| {
         oracle
             .approvals
             .contains(&(asset.to_owned(), epoch, (*auditor).clone()))
     };
-    Answer::Approved(auditors.iter().filter(has_approved).count())
+    Ok(Answer::Approved(auditors.iter().filter(has_approved).count()))
 }

@@ -29,7 +29,7 @@ pub struct MarketTerms {
 }
 
 impl MarketTerms {
-    /// The time of an epoch's gate.
+    /// The time of an epoch's gate, in milliseconds. `gate` is its lead in millionths of an epoch.
     pub(crate) fn gate_at(&self, epoch: u64, epoch_ms: u64) -> u64 {
         let lead = u128::from(self.gate) * u128::from(epoch_ms) / 1_000_000;
         let start = u128::from(epoch) * u128::from(epoch_ms);
@@ -82,10 +82,13 @@ impl Placed {
 
 impl fmt::Display for Placed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let revision = self.revision;
-        let asset = &self.asset;
-        let market = &self.market;
-        let epoch = self.epoch;
+        let Placed {
+            market,
+            asset,
+            epoch,
+            revision,
+            ..
+        } = self;
         write!(
             f,
             "revision {revision} of the orders of {asset} in {market} for epoch {epoch}"
@@ -98,12 +101,14 @@ pub(super) fn check_lists(
     lists: &[Placed],
     check: impl Fn(&Placed, &[Placed]) -> Result<(), String>,
 ) -> Result<(), String> {
-    lists.iter().enumerate().try_for_each(|(position, list)| {
-        check(list, &lists[..position]).map_err(|code| match lists.len() {
-            1 => code,
-            _ => format!("{code} in item {position}"),
-        })
-    })
+    for (position, list) in lists.iter().enumerate() {
+        match check(list, &lists[..position]) {
+            Ok(()) => {}
+            Err(code) if lists.len() == 1 => return Err(code),
+            Err(code) => return Err(format!("{code} in item {position}")),
+        }
+    }
+    Ok(())
 }
 
 /// A book's epoch and market.
@@ -217,5 +222,12 @@ impl Default for Market {
     }
 }
 
-/// The lists of a book that hasn't cleared, each with its salt, by asset.
-pub(super) type OpenBook = BTreeMap<String, (Placed, [u8; 32])>;
+/// The lists of a book that hasn't cleared, by asset.
+pub(super) type OpenBook = BTreeMap<String, SaltedList>;
+
+#[derive(Clone)]
+pub(super) struct SaltedList {
+    pub(super) list: Placed,
+    /// Keeps a Merkle path from revealing other members' fills.
+    pub(super) salt: [u8; 32],
+}

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracle::allocation::Mix;
 use crate::oracle::entry::Action;
-use crate::oracle::model::{Oracle, ROOT, Rules, Seal, Statement};
+use crate::oracle::model::{Oracle, ROOT, Rules, Seal, Statement, Terms};
 use crate::oracle::orders::{Clearing, Filled, Market, MarketAction, MarketTerms, Placed};
 use crate::oracle::subject::{Applied, Subject};
 
@@ -22,9 +22,11 @@ pub struct Results {
     pub sealed: Vec<SealedEpoch>,
     /// The time of the last entry that could have cleared a book, and cleared none.
     pub(crate) idle_at: u64,
+    /// The index of the newest recorded entry.
     pub(crate) last_index: u64,
     pub(crate) epoch_ms: u64,
     pub(crate) markets: BTreeMap<String, Market>,
+    /// The ledger's statements, by epoch.
     statements: BTreeMap<u64, Vec<Statement>>,
 }
 
@@ -76,20 +78,21 @@ impl Results {
     pub(in crate::oracle) fn record(
         &mut self,
         index: u64,
-        (ledger, actual): (&impl Subject, &Applied),
+        ledger: &impl Subject,
+        actual: &Applied,
         asked: &[Action],
         oracle: &Oracle,
         seals: &[Seal],
     ) {
-        let now = oracle.clock.0;
         self.last_index = index;
-        self.epoch_ms = oracle.clock.1;
+        self.epoch_ms = oracle.epoch_ms();
+
         for (action, result) in asked.iter().zip(&actual.answers) {
             if let Action::Market(action) = action
                 && !result.duplicate
                 && result.answer.starts_with("done")
             {
-                self.record_action(action, &result.answer, now);
+                self.record_action(action, &result.answer, oracle.now_ms());
             }
         }
         for (_, s) in &actual.booked {
@@ -122,50 +125,40 @@ impl Results {
         }
     }
 
+    /// Describes an epoch, unless it has no fills or an asset that is connected with one is still due.
     fn sealed_epoch(&self, epoch: u64, ledger: &impl Subject, oracle: &Oracle) -> Option<SealedEpoch> {
         let clearings = self.clearings.iter().filter(|clearing| clearing.epoch == epoch);
-        let mut connected =
-            BTreeSet::from_iter(clearings.flat_map(Clearing::fills).map(|fill| &fill.placed.asset));
-        connected.first()?;
-        let rules = oracle
-            .rules
-            .iter()
-            .flat_map(|(asset, dated)| dated.at(epoch).names().map(move |up| [asset, up]));
-        let links = Vec::from_iter(rules.filter(|[_, upstream]| *upstream != ROOT));
+        let members = BTreeSet::from_iter(clearings.flat_map(Clearing::fills).map(|fill| &fill.placed.asset));
+        if members.is_empty() {
+            return None;
+        }
+
+        let named = oracle.rules.iter().flat_map(|(asset, dated)| {
+            let upstreams = dated.at(epoch).names();
+            upstreams.map(move |upstream| [asset, upstream])
+        });
+        let links = Vec::from_iter(named.filter(|[_, upstream]| *upstream != ROOT));
         let valid = oracle
             .contracts
             .values()
             .filter(|c| c.is_valid(epoch))
             .map(|c| c.terms_in(epoch));
-        let pairs = valid
-            .clone()
-            .map(|terms| [&terms.asset, &terms.partner])
-            .chain(links.iter().copied());
-        while let Some(pair) = pairs
-            .clone()
-            .find(|[a, b]| connected.contains(a) != connected.contains(b))
-        {
-            connected.extend(pair);
-        }
-        let allocated = oracle.allocated(epoch);
-        let is_pending = |asset: &&String| oracle.is_due(asset, epoch, &allocated);
+        let pairs = valid.clone().map(Terms::sides).chain(links.iter().copied());
+        let connected = connected_with(members, pairs);
+
         // A former partner or downstream asset must have reversed its postings, too.
         let sides = oracle
             .of_epoch(epoch)
             .filter(|s| s.kind != "market")
             .map(|s| [&s.from, &s.to]);
-        let booking = BTreeSet::from_iter(
-            sides
-                .filter(|pair| pair.iter().any(|side| connected.contains(side)))
-                .flatten(),
-        );
-        if connected
-            .union(&booking)
-            .filter(|asset| **asset != ROOT)
-            .any(is_pending)
-        {
+        let near = sides.filter(|pair| pair.iter().any(|side| connected.contains(side)));
+        let booked_with = BTreeSet::from_iter(near.flatten());
+        let allocated = oracle.allocated(epoch);
+        let mut concerned = connected.union(&booked_with).filter(|asset| **asset != ROOT);
+        if concerned.any(|asset| oracle.is_due(asset, epoch, &allocated)) {
             return None;
         }
+
         let delivered = allocated?.contracts;
         let contracts = valid.filter(|terms| connected.contains(&terms.asset));
         Some(SealedEpoch {
@@ -180,11 +173,25 @@ impl Results {
                     owner: terms.asset.clone(),
                     partner: terms.partner.clone(),
                     owner_sells: terms.direction == "to",
-                    is_firm: terms.delivery == "firm",
+                    is_firm: terms.is_firm(),
                     without_market: Some(delivered[&oracle.ppa_id(&terms.id)].trade),
                 })
                 .collect(),
             links: links.iter().map(|link| link.map(String::clone).into()).collect(),
         })
     }
+}
+
+/// These assets, and all that a chain of pairs connects with them.
+fn connected_with<'a>(
+    mut assets: BTreeSet<&'a String>,
+    pairs: impl Iterator<Item = [&'a String; 2]> + Clone,
+) -> BTreeSet<&'a String> {
+    while let Some(pair) = pairs
+        .clone()
+        .find(|[one, other]| assets.contains(one) != assets.contains(other))
+    {
+        assets.extend(pair);
+    }
+    assets
 }

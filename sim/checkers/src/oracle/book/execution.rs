@@ -1,0 +1,187 @@
+//! Executes an authorized action. Those that concern only the model are passed on to [`answer`].
+
+use super::{Applied, Book, RuleChange};
+use crate::oracle::answer::{self, Answer};
+use crate::oracle::entry::{Action, Key};
+use crate::oracle::grant::{AccessChange, Grant};
+use crate::oracle::model::{Refused, refuse_if};
+use crate::oracle::parties::Allowed;
+
+/// The maximum size of an asset's metadata and type.
+const MAX_METADATA_BYTES: usize = 4_096;
+
+impl Book {
+    /// Executes an action that may be deferred, or brought forward ("The future"). `signature` is its
+    /// envelope's.
+    pub(super) fn execute_allowed(
+        &mut self,
+        index: u64,
+        allowed: &Allowed,
+        signature: &[u8],
+        applied: &mut Applied,
+    ) -> Result<Answer, Refused> {
+        let action = &allowed.action;
+        if let Action::Market(action) = action {
+            return self.oracle.execute_market(action, signature, &self.parties);
+        }
+        refuse_if(self.view().misuses_market(action), "market_asset")?;
+
+        let deferred_to = allowed.deferral.as_ref().map(|deferral| deferral.from);
+        let adds_contracts = matches!(action.items(), [Action::AddContract { .. }, ..]);
+        match action {
+            // A confirmation has no `valid_from` that could carry the later date.
+            Action::Confirm { contract, .. } if deferred_to.is_some() => {
+                let valid_from = self.oracle.change_contract(contract, "confirm", deferred_to)?;
+                Ok(Answer::From(valid_from))
+            }
+            Action::Access(AccessChange::Revoke(grant)) => {
+                // A revocation takes the grant away at once. Only the end of its links is deferred.
+                if !allowed.brought_forward {
+                    self.execute(index, action, &allowed.author, applied)?;
+                }
+                self.end_links(grant, deferred_to, applied);
+                Ok(Answer::Done)
+            }
+            _ if adds_contracts && allowed.brought_forward => Ok(self.bring_contracts_forward(action)),
+            _ => self.execute(index, action, &allowed.author, applied),
+        }
+    }
+
+    /// Ends the links that depended on a revoked grant.
+    fn end_links(&mut self, grant: &Grant, deferred_to: Option<u64>, applied: &mut Applied) {
+        let next = self.oracle.next_epoch();
+        for (asset, upstream) in self.view().links_ended_by(grant) {
+            self.oracle.unlink(&asset, &upstream, deferred_to.unwrap_or(next));
+            self.record_rule_change(next);
+            applied.reached.push("a member's link ended");
+        }
+    }
+
+    /// Gives new contracts their earlier date. They were already added when they were deferred.
+    fn bring_contracts_forward(&mut self, action: &Action) -> Answer {
+        for item in action.items() {
+            if let Action::AddContract { terms, .. } = item
+                && let Some(contract) = self.oracle.contracts.get_mut(&terms.id)
+            {
+                contract.terms = terms.clone();
+            }
+        }
+
+        match action {
+            Action::Batch { .. } => Answer::Done,
+            _ => Answer::From(self.oracle.next_epoch()),
+        }
+    }
+
+    fn execute(
+        &mut self,
+        index: u64,
+        action: &Action,
+        signer: &Key,
+        applied: &mut Applied,
+    ) -> Result<Answer, Refused> {
+        match action {
+            Action::Access(change) => {
+                let node_keys = self.all_keys.iter().map(|(_, key)| *key).collect();
+                self.parties
+                    .change(change, signer, &node_keys, self.oracle.in_force, self.now)?;
+                Ok(Answer::Done)
+            }
+            Action::Propose {
+                terms,
+                priority,
+                notice,
+            } => {
+                let valid_from = self
+                    .parties
+                    .propose(&mut self.oracle, signer, terms, *priority, *notice)?;
+                Ok(Answer::From(valid_from))
+            }
+            Action::Confirm { contract, terms } => {
+                let from = self.view().confirmed_from(contract, terms)?;
+                let valid_from = self.oracle.change_contract(contract, "confirm", Some(from))?;
+                Ok(Answer::From(valid_from))
+            }
+            Action::Allow(allowances) => {
+                self.parties.allowances.grant(allowances, self.now)?;
+                Ok(Answer::Done)
+            }
+            Action::Record(asset, record) => {
+                refuse_if(!self.oracle.known(asset), "unknown_asset")?;
+                self.parties.records.check(index, asset, record)?;
+                refuse_if(!self.is_confirmed(asset, record), "run_unconfirmed")?;
+                self.parties.records.add(index, asset, record);
+                Ok(Answer::Done)
+            }
+
+            Action::RegisterNode { node, key, .. } => self.register_node(*node, *key),
+            Action::PromoteNode { node } => self.promote_node(*node),
+            Action::RevokeNode { node } => self.revoke_node(*node),
+            Action::KnowRules { node, rules } => self.announce_rules(*node, *rules, signer),
+            Action::Endorse { voters, admins } => self.endorse(voters, admins, signer),
+            Action::AdoptRules { rules } => self.adopt_rules(*rules),
+
+            Action::Batch { items } => self.execute_batch(index, items, signer, applied),
+            Action::UpsertAsset {
+                asset,
+                kind,
+                metadata,
+                rule,
+                valid_from,
+            } => {
+                let valid_from = self.oracle.rule_from(asset, *valid_from);
+                // The refusal of an invalid rule takes precedence over `metadata_too_large`.
+                let mut draft = self.oracle.clone();
+                let answer = answer::answer(&mut draft, action, signer)?;
+
+                let mut merged = self.fields.metadata.get(asset).cloned().unwrap_or_default();
+                merged.extend(metadata.clone());
+                let field_bytes: usize = merged.iter().map(|(name, value)| name.len() + value.len()).sum();
+                let type_bytes = kind.as_ref().map_or(0, String::len);
+                refuse_if(
+                    field_bytes + type_bytes > MAX_METADATA_BYTES,
+                    "metadata_too_large",
+                )?;
+
+                self.oracle = draft;
+                self.fields.upsert(asset, kind.as_ref(), metadata);
+                if rule.is_some() {
+                    self.record_rule_change(valid_from);
+                }
+                Ok(answer)
+            }
+            _ => {
+                let statements_before = self.oracle.statements.len();
+                let seals_before = self.oracle.seals.len();
+                let answer = answer::answer(&mut self.oracle, action, signer);
+                self.record_digests(index, statements_before, seals_before, applied);
+                answer
+            }
+        }
+    }
+
+    /// Executes the items one by one on a copy, which replaces the book if none is refused.
+    fn execute_batch(
+        &mut self,
+        index: u64,
+        items: &[Action],
+        signer: &Key,
+        applied: &mut Applied,
+    ) -> Result<Answer, Refused> {
+        let mut draft = self.clone();
+        for (position, item) in items.iter().enumerate() {
+            if let Err(code) = draft.execute(index, item, signer, applied) {
+                return Err(format!("{code} in item {position}"));
+            }
+        }
+        *self = draft;
+        Ok(Answer::Done)
+    }
+
+    fn record_rule_change(&mut self, valid_from: u64) {
+        self.rule_changes.push(RuleChange {
+            valid_from,
+            statements_before: self.oracle.statements.len(),
+        });
+    }
+}
