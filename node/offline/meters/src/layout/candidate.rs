@@ -1,23 +1,41 @@
 //! A heading and sampled rows, with queries on their columns.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::ops::Range;
 
-use super::{Sample, is_stamp};
+use super::{Sample, is_nonzero, is_stamp};
+use crate::base::advice::Advice;
 use crate::base::decision::Point;
+use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, is_number, is_present, split_unit};
 use crate::base::timestamp::ParsedTime;
 use crate::base::unit::Unit;
 use crate::heading::Heading;
+use crate::input::csv::Row;
 use crate::layout::known::KnownLayout;
 use crate::layout::shape::{Daily, Trend};
 use crate::options::{Column, Options, Role, Values};
 use crate::saved::{self, SavedTable};
 
+/// This many of a column's cells decide whether it has numbers or times.
+const MAX_PROBED_CELLS: usize = 200;
+
+/// What is stated about a table. [`Candidate`] explains each field.
+pub(super) struct Settings<'a> {
+    pub(super) given: &'a saved::Layout,
+    pub(super) saved: Option<&'a SavedTable>,
+    pub(super) known: Option<&'a KnownLayout>,
+    pub(super) user: &'a Options,
+    pub(super) options: &'a Options,
+}
+
+/// A row that may be the heading of a table, with a sample of the rows below it.
 pub(super) struct Candidate<'a> {
     /// The line of the heading.
     pub(super) line: u64,
     pub(super) headings: Vec<Heading>,
-    /// Trimmed, and as many as the widest row has cells.
+    /// The headings as they are written, but trimmed, and as many as the widest row has cells.
     pub(super) names: Vec<String>,
     /// How many cells the heading itself has.
     pub(super) width: usize,
@@ -26,10 +44,13 @@ pub(super) struct Candidate<'a> {
     pub(super) times: Vec<Option<i64>>,
     /// The user's options, completed by the known layout.
     pub(super) options: &'a Options,
+    /// The options of the given layout, completed by its saved table.
     pub(super) user: &'a Options,
     /// The layout as it was given, whose options lack those of its saved tables.
     pub(super) given: &'a saved::Layout,
+    /// The built-in layout of a portal whose tables have these headings.
     pub(super) known: Option<&'a KnownLayout>,
+    /// The given layout's record of a table with these headings.
     pub(super) saved: Option<&'a SavedTable>,
     /// Only the saved table gives the decimal mark.
     pub(super) has_saved_mark: bool,
@@ -39,30 +60,26 @@ pub(super) struct Candidate<'a> {
 }
 
 impl<'a> Candidate<'a> {
-    pub(super) fn new(
-        (line, cells): (u64, &[String]),
-        sample: Sample,
-        (user, options): (&'a Options, &'a Options),
-        known: Option<&'a KnownLayout>,
-        given: &'a saved::Layout,
-    ) -> Self {
-        let mut names: Vec<String> = cells.iter().map(|cell| cell.trim().to_owned()).collect();
+    pub(super) fn new(header: &Row, sample: Sample, settings: Settings<'a>) -> Self {
+        let Settings {
+            given,
+            saved,
+            known,
+            user,
+            options,
+        } = settings;
+        let mut names: Vec<String> = header.cells.iter().map(|cell| cell.trim().to_owned()).collect();
         names.resize(names.len().max(sample.width()), String::new());
-        let role = |name: &String| {
-            let of_layout = options.column(name);
-            // A user who lists values means these alone.
-            let is_overruled = user.lists_values() && matches!(of_layout, Some(Column::Values(_)));
-            let own = options
-                .columns
-                .get(name)
-                .filter(|_| user.columns.contains_key(name));
-            own.or(user.column(name)).or(of_layout.filter(|_| !is_overruled))
-        };
+
+        let unsaved_mark = given
+            .options
+            .decimal
+            .or(known.and_then(|known| known.layout.decimal));
         Self {
-            line,
+            line: header.line,
             headings: Heading::of_table(&names),
-            roles: names.iter().map(role).collect(),
-            width: cells.len(),
+            roles: names.iter().map(|name| role_of(name, user, options)).collect(),
+            width: header.cells.len(),
             names,
             sample,
             times: Vec::new(),
@@ -70,10 +87,28 @@ impl<'a> Candidate<'a> {
             given,
             user,
             known,
-            saved: None,
-            has_saved_mark: false,
-            is_series: false,
+            saved,
+            has_saved_mark: options.decimal != unsaved_mark,
+            is_series: given.series_period.is_some(),
         }
+    }
+
+    pub(super) fn columns(&self) -> Range<usize> {
+        0..self.names.len()
+    }
+
+    /// A question about this table, which names the line of its heading.
+    pub(super) fn ask(&self, point: impl Into<Point>, finding: impl Display, advice: Advice) -> Error {
+        Error::ask(point, format!("line {}: {finding}", self.line), advice)
+    }
+
+    /// Whether a column's heading has one of these words.
+    pub(super) fn has_word(&self, column: usize, words: &[&str]) -> bool {
+        words.iter().any(|word| self.headings[column].is(word))
+    }
+
+    pub(super) fn is_empty(&self, column: usize) -> bool {
+        self.cells(column).next().is_none()
     }
 
     /// The sampled cells of a column that have something in them.
@@ -126,41 +161,53 @@ impl<'a> Candidate<'a> {
 
     /// The unit that the user's layout gives this very column.
     pub(super) fn own_unit(&self, column: usize) -> Option<Unit> {
-        self.listed(column).filter(|_| self.user.lists_values())?.unit
+        if !self.user.lists_values() {
+            return None;
+        }
+        self.listed(column)?.unit
     }
 
-    /// The columns that have a role in the layout, or no role and `is`.
-    pub(super) fn all_where(&self, role: Role, is: impl Fn(usize) -> bool) -> Vec<usize> {
+    /// The columns that have `role` in the layout. If there are none, those without any role that `qualify`.
+    pub(super) fn all_where(&self, role: Role, qualify: impl Fn(usize) -> bool) -> Vec<usize> {
         let has_role = |column: &usize| match self.role(*column) {
-            Some(Column::Role(said)) => *said == role,
+            Some(Column::Role(stated)) => *stated == role,
             Some(Column::Quality { .. }) => role == Role::Quality,
             _ => false,
         };
-        let said: Vec<usize> = (0..self.names.len()).filter(has_role).collect();
-        if !said.is_empty() {
-            return said;
+        let stated: Vec<usize> = self.columns().filter(has_role).collect();
+        if !stated.is_empty() {
+            return stated;
         }
-        (0..self.names.len())
-            .filter(|column| self.role(*column).is_none() && is(*column))
+        self.columns()
+            .filter(|column| self.role(*column).is_none() && qualify(*column))
             .collect()
     }
 
-    /// Whether most of what is in a column reads as a date, a time, or both. Legends below a table don't count.
+    /// A typical cell of a column that mostly has dates, times or both. Legends below a table don't count.
     pub(super) fn written(&self, column: usize) -> Option<ParsedTime> {
         let cells = || self.cells(column).filter(|cell| is_stamp(cell));
-        // Numbers may be moments, counted in seconds or in days, or a meter's.
+        // Only the heading tells Unix seconds or a spreadsheet's days from a meter's numbers.
         if !self.headings[column].is_time() && cells().all(is_count) {
             return None;
         }
-        let read: Vec<_> = cells()
-            .take(200)
+
+        let parsed: Vec<_> = cells()
+            .take(MAX_PROBED_CELLS)
             .map(|cell| ParsedTime::parse(cell, self.options.dates))
             .collect();
-        let good = read.iter().flatten().count();
+        let times = || parsed.iter().flatten();
+        if times().count() * 2 <= parsed.len() {
+            return None;
+        }
+
         // Spreadsheets leave the time of midnight out.
-        let written = || read.iter().flatten();
-        let whole = written().find(|written| written.seconds.is_some());
-        (good * 2 > read.len()).then(|| whole.or_else(|| written().next()).copied())?
+        let with_time_of_day = times().find(|written| written.seconds.is_some());
+        with_time_of_day.or_else(|| times().next()).copied()
+    }
+
+    /// Whether a column has both ends of an interval in each cell, as in `00:00-00:15`.
+    pub(super) fn has_spans(&self, column: usize) -> bool {
+        self.written(column).is_some_and(|written| written.is_span)
     }
 
     /// Whether it has numbers by the day.
@@ -169,13 +216,16 @@ impl<'a> Candidate<'a> {
             self.written(*column)
                 .is_some_and(|written| written.date.is_some())
         };
-        let day = (0..self.names.len()).find(is_day);
-        day.is_some_and(|day| (0..self.names.len()).any(|column| column != day && self.is_numeric(column)))
+        let day = self.columns().find(is_day);
+        day.is_some_and(|day| {
+            self.columns()
+                .any(|column| column != day && self.is_numeric(column))
+        })
     }
 
     /// Whether most of what is in a column is a number.
     pub(super) fn is_numeric(&self, column: usize) -> bool {
-        let cells = self.cells(column).take(200);
+        let cells = self.cells(column).take(MAX_PROBED_CELLS);
         cells.clone().filter(|cell| is_number(cell)).count() * 2 > cells.count()
     }
 
@@ -195,8 +245,12 @@ impl<'a> Candidate<'a> {
         rows.map(|row| number(&self.sample.rows[row])).collect()
     }
 
+    /// The stated decimal mark, or else the first that one of the column's numbers proves.
     pub(super) fn proved_mark(&self, column: usize) -> Option<DecimalMark> {
-        let proof = |cell| DecimalMark::proved_by(cell).filter(|_| is_number(cell));
+        let proof = |cell| match DecimalMark::proved_by(cell) {
+            Some(mark) if is_number(cell) => Some(mark),
+            _ => None,
+        };
         self.options
             .decimal
             .or_else(|| self.cells(column).find_map(proof))
@@ -230,13 +284,16 @@ impl<'a> Candidate<'a> {
     }
 
     pub(super) fn is_zero(&self, column: usize) -> bool {
-        !self
-            .cells(column)
-            .any(|cell| cell.contains(|c| matches!(c, '1'..='9')))
+        !self.cells(column).any(is_nonzero)
     }
 
-    /// How a column moves over time, in the rows that `is_wanted`. Each time counts once.
-    pub(super) fn trend(&self, column: usize, is_wanted: impl Fn(&[String]) -> bool) -> Trend {
+    /// How a column moves over time. Each time counts once.
+    pub(super) fn trend(&self, column: usize) -> Trend {
+        self.trend_in(column, |_| true)
+    }
+
+    /// The same in the rows that `is_wanted`.
+    pub(super) fn trend_in(&self, column: usize, is_wanted: impl Fn(&[String]) -> bool) -> Trend {
         let numbers = self
             .numbers(column)
             .into_iter()
@@ -258,9 +315,24 @@ impl<'a> Candidate<'a> {
     }
 }
 
+/// What the layouts say about the column `name`. The user's layout comes before a known one.
+fn role_of<'a>(name: &str, user: &'a Options, options: &'a Options) -> Option<&'a Column> {
+    if user.columns.contains_key(name)
+        && let Some(completed) = options.columns.get(name)
+    {
+        return Some(completed);
+    }
+    user.column(name).or_else(|| match options.column(name) {
+        // A user who lists values means these alone (manual, "Columns in a layout").
+        Some(Column::Values(_)) if user.lists_values() => None,
+        role => role,
+    })
+}
+
 /// Whether it is a plain number that may be a moment: Unix seconds, or a spreadsheet's days.
 fn is_count(cell: &str) -> bool {
-    let (days, fraction) = cell.trim().split_once(['.', ',']).unwrap_or((cell.trim(), ""));
+    let (whole, fraction) = cell.trim().split_once(['.', ',']).unwrap_or((cell.trim(), ""));
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    is_digits(days) && is_digits(fraction) && (fraction.is_empty() || matches!(days.len(), 5 | 10 | 13))
+    // Before a fraction, days have 5 digits, Unix seconds 10, and milliseconds 13.
+    is_digits(whole) && is_digits(fraction) && (fraction.is_empty() || matches!(whole.len(), 5 | 10 | 13))
 }

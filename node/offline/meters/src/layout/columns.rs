@@ -1,11 +1,18 @@
-//! Selects the numeric columns to read.
+//! Selects the numeric columns to read, so that each energy counts once (manual, "Energy counts once").
+//!
+//! [`series`] keeps the columns that may be energy. Then [`duplicate`] removes those that repeat others,
+//! [`companion`] those that only accompany others, and [`house`] all but one pair of a house's quantities.
+//! [`unknown_columns`] accounts for the rest.
 
 use std::collections::BTreeSet;
 
 use super::candidate::Candidate;
+use super::duplicate::{self, Distinct};
+use super::house::{self, Choice, Doubt};
+use super::rows::row_types;
+use super::series::{self, NumericColumns};
 use super::{
-    Descriptors, Notes, Series, Title, companion, duplicate, house, patterns, row_types, series, strict,
-    suggest, unknown_columns,
+    Descriptors, Notes, Series, TimeColumns, Title, companion, patterns, strict, suggest, unknown_columns,
 };
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason};
@@ -14,121 +21,126 @@ use crate::base::number::split_unit;
 use crate::heading::Heading;
 use crate::heading::rank::{Form, Rank};
 
-/// The columns to read of a table with a row per time, and which pair of a house's quantities they are.
+/// The columns to read.
+#[derive(Default)]
+pub(super) struct Selection {
+    pub(super) distinct: Distinct,
+    /// Which of several pairs of a house's quantities they are; empty if there was no choice.
+    pub(super) pair: &'static str,
+}
+
 pub(super) fn choose(
-    table: &Candidate<'_>,
-    numeric: &[usize],
-    descriptors: &Descriptors,
-    title: &Title,
+    numeric: NumericColumns<'_>,
+    when: &TimeColumns,
     step: i64,
     notes: &mut Notes,
-) -> Result<(duplicate::Distinct, &'static str), Error> {
-    if let Some(pair) = numeric.iter().find(|column| table.headings[**column].is_pair) {
+) -> Result<Selection, Error> {
+    let table = numeric.table;
+    let descriptors = numeric.descriptors;
+    let title = numeric.title;
+    if let TimeColumns::Day { times, .. } = when {
+        let series = vec![Series::day(table, times, title, descriptors)?];
+        let distinct = Distinct {
+            series,
+            ..Distinct::default()
+        };
+        return Ok(Selection { distinct, pair: "" });
+    }
+    let is_pair = |column: &&usize| table.headings[**column].is_pair;
+    if let Some(pair) = numeric.columns.iter().find(is_pair) {
         let message = format!(
             "{} names two meters: what was shared between them, not what they counted",
             table.names[*pair]
         );
         return Err(Error::broken(table.line, message));
     }
-    let (mut found, mut others) = series::series(table, numeric, descriptors, title, notes);
+
+    let (mut found, mut unknown) = series::classify(numeric, notes);
     if found.is_empty() {
-        return Ok(Default::default());
+        return Ok(Selection::default());
     }
     let is_meter_open = table.options.meter.is_none() && descriptors.meter.is_none() && !title.is_house;
     if is_meter_open {
         patterns::name_meters(table, &mut found);
     }
-    let all: Vec<Series> = found.iter().chain(&others).cloned().collect();
+    let all: Vec<Series> = found.iter().chain(&unknown).cloned().collect();
+
     let fallbacks = strict::take_fallbacks(table, &mut found);
     let mut distinct = duplicate::remove(table, found, &all, step, notes)?;
     distinct.spares.extend(fallbacks);
-    companion::remove(table, &mut distinct.series, notes);
-    let mut pair = "";
-    let mut doubt = None;
-    let mut open = BTreeSet::new();
+    let series = &mut distinct.series;
+    companion::remove(table, series, notes);
     if descriptors.register.is_some() {
-        remove_idle_twins(table, &mut distinct.series, notes);
+        remove_idle_twins(table, series, notes);
     }
+
+    // Directions and a house's pair come from the columns only if the rows don't give them.
     let has_row_flows = descriptors.register.is_some() || row_types::has_directions(table, descriptors);
-    if !has_row_flows && !distinct.series.iter().any(|one| one.is_listed) {
-        let is_alone = distinct.series.len() == 1;
-        let mut choice = house::choose(table, distinct.series, descriptors.meter, notes);
-        if let Some(doubt) = choice.doubt.filter(|_| is_alone) {
+    let mut choice = Choice::default();
+    if !has_row_flows && !series.iter().any(|one| one.is_listed) {
+        let is_alone = series.len() == 1;
+        choice = house::choose(table, series, descriptors.meter, notes);
+        if is_alone && let Some(doubt) = choice.doubt {
             return Err(ask_for_flow(table, descriptors, doubt));
         }
-        distinct.series = choice.series;
-        pair = choice.pair;
-        doubt = choice.doubt;
-        open = choice.open;
-        others.append(&mut choice.others);
+        unknown.append(&mut choice.others);
     }
-    let series = &mut distinct.series;
-    if let ([one], Some((code, flow))) = (&mut series[..], title.register())
-        && !has_row_flows
-        && !one.is_flow_stated
-        && one.flow.is_some_and(|own| own != flow)
-    {
-        let why = format!("has the opposite direction to the title's register {code}");
-        let question = || {
-            ask(
-                table,
-                Key::Flow.into(),
-                (one.column, &why),
-                Advice::choices(Key::Flow),
-            )
-        };
-        one.flow = Some(table.user.flow.ok_or_else(question)?);
-        one.is_flow_stated = true;
+    if !has_row_flows && let [only] = &mut series[..] {
+        compare_flow_with_title(table, title, only)?;
     }
+
     if table.options.meter.is_some() && series.iter().all(|one| one.meter == series[0].meter) {
-        series
-            .iter_mut()
-            .for_each(|one| one.meter.clone_from(&table.options.meter));
+        for one in series.iter_mut() {
+            one.meter.clone_from(&table.options.meter);
+        }
     }
-    if descriptors.meter.is_none() && descriptors.register.is_none() {
+    let are_rows_unnamed = descriptors.meter.is_none() && descriptors.register.is_none();
+    if are_rows_unnamed {
         series::name_meters(table, series);
-        series::find_signs(table, series, notes);
-    } else if !has_row_flows {
+    }
+    if are_rows_unnamed || !has_row_flows {
         series::find_signs(table, series, notes);
     }
     if is_meter_open {
         patterns::note_sums(table, series, notes);
     }
-    let doubtful = unknown_columns::account(table, series, &others, notes);
-    let first = doubtful
+
+    let doubtful = unknown_columns::account(table, series, &unknown, notes);
+    let first_doubtful = doubtful
         .first()
-        .map(|one| (one.column, "may be metered electricity too"));
-    let Some(doubt) = doubt.or(first) else {
-        return Ok((distinct, pair));
-    };
-    for one in doubtful {
-        // Its heading names a direction that its meter lacks.
-        let is_rival =
-            |other: &Series| other.meter == one.meter && other.flow.is_none_or(|flow| Some(flow) == one.flow);
-        if one.quantity.is_some() && !series.iter().any(is_rival) {
-            series.push(one)
-        } else {
-            _ = open.insert(one.meter);
-        }
+        .map(|one| Doubt::new(one, "may be metered electricity too"));
+    if let Some(doubt) = choice.doubt.or(first_doubtful) {
+        let advice = suggest_columns(numeric, &all, distinct.series, doubtful, choice.open);
+        return Err(doubt.ask(table, table.point([doubt.column]), advice));
     }
-    Err(ask(
-        table,
-        table.point([doubt.0]),
-        doubt,
-        answer(table, numeric, &all, series, open),
-    ))
+    Ok(Selection {
+        distinct,
+        pair: choice.pair,
+    })
 }
 
-fn ask(table: &Candidate<'_>, point: Point, (column, why): (usize, &str), answer: Advice) -> Error {
-    Error::ask(
-        point,
-        format!("line {}: {} {why}", table.line, table.name(column)),
-        answer,
-    )
+/// Asks if the OBIS code in the title contradicts the only column's direction, unless the user has given one.
+fn compare_flow_with_title(table: &Candidate<'_>, title: &Title, only: &mut Series) -> Result<(), Error> {
+    let Some((code, flow)) = title.register() else {
+        return Ok(());
+    };
+    if only.is_flow_stated || only.flow.is_none_or(|own| own == flow) {
+        return Ok(());
+    }
+
+    if table.user.flow.is_none() {
+        let name = table.name(only.column);
+        let finding = format!("{name} has the opposite direction to the title's register {code}");
+        return Err(table.ask(Key::Flow, finding, Advice::choices(Key::Flow)));
+    }
+    only.flow = table.user.flow;
+    only.is_flow_stated = true;
+    Ok(())
 }
 
-/// One direction for the only column would override those that the meters' names give.
-fn ask_for_flow(table: &Candidate<'_>, descriptors: &Descriptors, doubt: (usize, &str)) -> Error {
+/// Asks for the only column's direction. If the meters' names give directions, it asks for each meter's,
+/// since one direction for the column would override them.
+fn ask_for_flow(table: &Candidate<'_>, descriptors: &Descriptors, doubt: Doubt) -> Error {
     let meter = descriptors
         .meter
         .filter(|column| table.headings[*column].is_meter());
@@ -139,33 +151,46 @@ fn ask_for_flow(table: &Candidate<'_>, descriptors: &Descriptors, doubt: (usize,
         .collect();
     if names.iter().any(|name| Heading::read(name).flow().is_some()) {
         let advice = suggest::registers(&names.iter().map(|name| (name.clone(), None)).collect());
-        return ask(table, Point::Registers(names), doubt, advice);
+        return doubt.ask(table, Point::Registers(names), advice);
     }
-    ask(table, Key::Flow.into(), doubt, Advice::choices(Key::Flow))
+    doubt.ask(table, Key::Flow.into(), Advice::choices(Key::Flow))
 }
 
-/// The options that settle a doubt: a layout with the `chosen` columns, and with an open choice for `all` those of the `open` meters.
-fn answer(
-    table: &Candidate<'_>,
-    numeric: &[usize],
+/// The layout that settles a doubt. It has the `chosen` columns, and an open choice for `all` columns of the
+/// meters that are `open` or have a `doubtful` column.
+fn suggest_columns(
+    numeric: NumericColumns<'_>,
     all: &[Series],
-    chosen: &[Series],
+    mut chosen: Vec<Series>,
+    doubtful: Vec<Series>,
     mut open: BTreeSet<Option<String>>,
 ) -> Advice {
-    let mut columns = numeric.to_vec();
+    let table = numeric.table;
+    for one in doubtful {
+        // It needs no choice if its heading names a direction that its meter lacks.
+        let is_rival =
+            |other: &Series| other.meter == one.meter && other.flow.is_none_or(|flow| Some(flow) == one.flow);
+        if one.quantity.is_some() && !chosen.iter().any(is_rival) {
+            chosen.push(one);
+        } else {
+            open.insert(one.meter);
+        }
+    }
+
+    let mut columns = numeric.columns.to_vec();
     columns.retain(|column| series::may_count(&table.headings[*column]));
-    open.extend((!columns.is_empty()).then_some(None));
+    if !columns.is_empty() {
+        // They may overlap the other columns that name no meter.
+        open.insert(None);
+    }
     columns.extend(
         all.iter()
             .filter(|one| open.contains(&one.meter))
             .map(|one| one.column),
     );
-    let settled: Vec<Series> = chosen
-        .iter()
-        .filter(|one| !open.contains(&one.meter))
-        .cloned()
-        .collect();
-    suggest::layout(table, &settled, &columns)
+
+    chosen.retain(|one| !open.contains(&one.meter));
+    suggest::layout(table, &chosen, &columns)
 }
 
 /// Ranks the columns, and adds those that are fallbacks for one that is taken.
@@ -190,27 +215,32 @@ pub(super) fn add_spares(
         is_part: series.iter().all(is_tariff),
         ..Rank::default()
     };
-    series.iter_mut().for_each(|one| one.rank = rank);
+    for one in series.iter_mut() {
+        one.rank = rank;
+    }
+
     for spare in spares {
+        let can_stand_in = spare.rank > rank && (spare.unit.is_some() || spare.unit_column.is_some());
         let of = series
             .iter()
             .find(|one| Some(one.column) == spare.spare_for && one.spare_for.is_none());
-        match of.filter(|_| spare.rank > rank && (spare.unit.is_some() || spare.unit_column.is_some())) {
-            Some(of) => series.push(Series {
+        match of {
+            Some(of) if can_stand_in => series.push(Series {
                 meter: of.meter.clone(),
                 flow: of.flow,
                 ..spare
             }),
-            None => notes.counted_in(table, spare.column, spare.spare_for.unwrap_or_default()),
+            _ => notes.counted_in(table, spare.column, spare.spare_for.unwrap_or_default()),
         }
     }
 }
 
+/// Asks if neither a column, its cells nor the types of row have a unit.
 pub(super) fn ask_for_units(
     table: &Candidate<'_>,
     series: &[Series],
     descriptors: &Descriptors,
-    is_day: bool,
+    when: &TimeColumns,
 ) -> Result<(), Error> {
     let names_units = |column: &usize| {
         let texts: Vec<Heading> = table.texts(*column).into_iter().map(Heading::read).collect();
@@ -227,6 +257,8 @@ pub(super) fn ask_for_units(
     {
         return Ok(());
     }
+
+    let is_day = when.has_row_per_day();
     let has_unit = |one: &&Series| {
         let is_in_cells = !is_day && table.cells(one.column).all(|cell| split_unit(cell).1.is_some());
         one.unit.is_some() || one.unit_column.is_some() || is_in_cells
@@ -234,24 +266,18 @@ pub(super) fn ask_for_units(
     let Some(unknown) = series.iter().find(|one| !has_unit(one)) else {
         return Ok(());
     };
+
     let name = if is_day {
         "the table".to_owned()
     } else {
         table.name(unknown.column)
     };
-    Err(if table.headings[unknown.column].is("pload") {
-        Error::ask(
-            Key::Peak,
-            format!("line {}: {name} is a share of a peak", table.line),
-            Advice::choices(Key::Peak),
-        )
+    let (key, problem) = if table.headings[unknown.column].is("pload") {
+        (Key::Peak, "is a share of a peak")
     } else {
-        Error::ask(
-            Key::Unit,
-            format!("line {}: {name} has no unit", table.line),
-            Advice::choices(Key::Unit),
-        )
-    })
+        (Key::Unit, "has no unit")
+    };
+    Err(table.ask(key, format!("{name} {problem}"), Advice::choices(key)))
 }
 
 /// Asks if `--unit` contradicts the file. The answer, a unit for one column, is listed as an assumption.
@@ -261,6 +287,10 @@ pub(super) fn compare_units(
     title: &Title,
     notes: &mut Notes,
 ) -> Result<(), Error> {
+    if table.is_series {
+        return Ok(());
+    }
+
     let stated = |one: &Series| {
         table.headings[one.column]
             .unit()
@@ -273,29 +303,28 @@ pub(super) fn compare_units(
             .iter()
             .all(|one| stated(one).is_some_and(|own| own != *unit))
     });
-    for one in series.iter().filter(|_| !table.is_series) {
-        let (Some(stated), name) = (stated(one), &table.names[one.column]) else {
+
+    for one in series {
+        let Some(stated) = stated(one) else {
             continue;
         };
-        if let (None, Some(unit)) = (table.own_unit(one.column), needless) {
-            return Err(Error::ask(
-                Point::Other,
-                format!(
-                    "line {}: the file has {name} in {stated}, but the options say {unit}. Leave the unit out, or if the file is wrong",
-                    table.line
-                ),
-                suggest::with(table, series, &[], |_| format!(", unit = \"{unit}\"")),
-            ));
-        }
-        if let Some(unit) = table.own_unit(one.column).filter(|unit| *unit != stated) {
-            notes.decide(
-                Assumption::inferred(
-                    table.point([one.column]),
-                    format!("{name} is in {unit}, although the file says {stated}"),
-                    Advice::layout("no `unit` for it"),
-                )
-                .because(Reason::Stated),
-            );
+        let name = &table.names[one.column];
+        match (table.own_unit(one.column), needless) {
+            (None, Some(unit)) => {
+                let finding = format!(
+                    "the file has {name} in {stated}, but the options say {unit}. Leave the unit out, or if the file is wrong"
+                );
+                let advice = suggest::with(table, series, &[], |_| format!(", unit = \"{unit}\""));
+                return Err(table.ask(Point::Other, finding, advice));
+            }
+            (Some(unit), _) if unit != stated => {
+                let what = format!("{name} is in {unit}, although the file says {stated}");
+                let advice = Advice::layout("no `unit` for it");
+                notes.decide(
+                    Assumption::inferred(table.point([one.column]), what, advice).because(Reason::Stated),
+                );
+            }
+            _ => {}
         }
     }
     Ok(())

@@ -1,8 +1,10 @@
 //! Columns that accompany a metered column and must not be added to it: forecasts, extremes, running totals, an inverter's inputs.
 
+use std::ops::Range;
+
 use super::Notes;
 use super::candidate::Candidate;
-use super::containment::{Containment, Relation};
+use super::containment::Relation;
 use super::duplicate::agree;
 use super::series::Series;
 use crate::base::decision::Reason;
@@ -11,7 +13,9 @@ use crate::heading::exclusions::Exclusion;
 /// With more columns than this, a table lists houses, and its numbers are not compared.
 const MOST_COMPARED: usize = 48;
 /// Fewer rows with energy than this prove nothing.
-const FEWEST_ROWS: usize = 4;
+const MIN_ROWS: usize = 4;
+/// The ratio of an inverter's inputs to its output: they add up to it and a few per cent of losses.
+const INPUT_TO_OUTPUT: Range<f64> = 0.98..1.15;
 
 /// Removes such columns, and lists them as skipped. Columns that a layout lists are kept.
 pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mut Notes) {
@@ -29,10 +33,12 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
             );
         }
     }
+
     if !(2..=MOST_COMPARED).contains(&series.len()) {
         return;
     }
     remove_inverter_inputs(table, series, notes);
+
     for one in series.clone().iter().filter(|one| !one.is_listed) {
         let is_peer = |other: &&Series| {
             other.column != one.column
@@ -60,45 +66,40 @@ fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -
         .iter()
         .zip(&theirs)
         .filter_map(|(own, theirs)| own.zip(*theirs));
-    let filled: Vec<(f64, f64)> = both.clone().filter(|(own, _)| *own != 0.0).collect();
-    if filled.len() < FEWEST_ROWS {
+    let filled = both.clone().filter(|(own, _)| *own != 0.0);
+    if filled.clone().count() < MIN_ROWS {
         return None;
     }
-    let is_extreme = both.clone().all(|(own, theirs)| own >= theirs)
-        && filled.iter().any(|(_, theirs)| *theirs != 0.0)
-        || both.clone().all(|(own, theirs)| own <= theirs);
+
+    // The maximum or minimum of a power.
+    let is_maximum =
+        both.clone().all(|(own, theirs)| own >= theirs) && filled.clone().any(|(_, theirs)| theirs != 0.0);
+    let is_extreme = is_maximum || both.clone().all(|(own, theirs)| own <= theirs);
     if one.is_power() && heading.is_peak() && !other.is_part() && !other.is_peak() && is_extreme {
         return Some((Reason::Known, "peak power".to_owned()));
     }
-    // With further tariffs, their sum is compared instead.
+
+    // A lone tariff that repeats the other column. With further tariffs, their sum is compared instead.
+    let counted_in = || format!("counted in {}", table.name(of.column));
     let tariffs = table
         .headings
         .iter()
         .filter(|any| any.is_part() && any.quantity() == one.quantity);
     let is_lone_tariff = heading.is_part() && !other.is_part() && tariffs.count() == 1;
-    let is_repeated =
-        is_lone_tariff && heading.subject() == other.subject() && agree(filled.into_iter(), 0.0);
-    if is_repeated {
-        notes
-            .checks
-            .push(Containment::new(table, &[one], Relation::Equal, &[of]));
+    if is_lone_tariff && heading.subject() == other.subject() && agree(filled, 0.0) {
+        notes.check(table, &[one], Relation::Equal, &[of]);
+        return Some((Reason::Proved, counted_in()));
     }
+
+    // A running total, which shows only in the consecutive rows of the sample's head.
     let slack = table.resolution(one.column).max(table.resolution(of.column));
     let head = table.sample.head;
-    let is_running = !one.is_power()
-        && table.options.counter.is_none()
-        && accumulates(&own[..head], &theirs[..head], slack);
-    if is_running && !is_repeated {
-        notes
-            .checks
-            .push(Containment::new(table, &[one], Relation::Growth, &[of]));
+    if !one.is_power() && table.options.counter.is_none() && accumulates(&own[..head], &theirs[..head], slack)
+    {
+        notes.check(table, &[one], Relation::Growth, &[of]);
+        return Some((Reason::Known.only_if(heading.names_same_as(other)), counted_in()));
     }
-    let basis = if is_repeated {
-        Reason::Proved
-    } else {
-        Reason::Known.only_if(heading.names_same_as(other))
-    };
-    (is_repeated || is_running).then(|| (basis, format!("counted in {}", table.name(of.column))))
+    None
 }
 
 /// Whether `totals` grows by `amounts`, before or after each row. It may restart, as a day's total does.
@@ -106,11 +107,11 @@ pub(super) fn accumulates(totals: &[Option<f64>], amounts: &[Option<f64>], slack
     [0, 1].into_iter().any(|offset| {
         let steps = totals.windows(2).zip(amounts.iter().skip(offset));
         let steps = steps.filter_map(|(pair, amount)| Some((pair[1]? - pair[0]?, (*amount)?)));
-        steps.clone().filter(|(step, _)| *step > 0.0).count() >= FEWEST_ROWS && agree(steps, slack)
+        steps.clone().filter(|(step, _)| *step > 0.0).count() >= MIN_ROWS && agree(steps, slack)
     })
 }
 
-/// An inverter's inputs add up to its output and a few per cent of losses.
+/// Removes the powers of an inverter's direct-current inputs, if another column has its output.
 fn remove_inverter_inputs(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mut Notes) {
     let is_input = |one: &Series| {
         let heading = &table.headings[one.column];
@@ -123,16 +124,15 @@ fn remove_inverter_inputs(table: &Candidate<'_>, series: &mut Vec<Series>, notes
     let sum = |one: &Series| table.numbers(one.column).into_iter().flatten().sum::<f64>();
     let inputs: f64 = series.iter().filter(|one| is_input(one)).map(sum).sum();
     let is_output = |one: &&Series| {
-        let is_named = ["ac", "pac", "pv", "ppv"]
-            .iter()
-            .any(|word| table.headings[one.column].is(word));
-        is_named && one.is_power() && !is_input(one) && (0.98..1.15).contains(&(inputs / sum(one)))
+        table.has_word(one.column, &["ac", "pac", "pv", "ppv"])
+            && one.is_power()
+            && !is_input(one)
+            && INPUT_TO_OUTPUT.contains(&(inputs / sum(one)))
     };
+
     if let Some(output) = series.iter().find(is_output) {
         let inputs: Vec<&Series> = series.iter().filter(|one| is_input(one)).collect();
-        notes
-            .checks
-            .push(Containment::new(table, &inputs, Relation::Roughly, &[output]));
+        notes.check(table, &inputs, Relation::Roughly, &[output]);
         let output = output.column;
         for input in series.extract_if(.., |one| is_input(one)) {
             notes.omit(

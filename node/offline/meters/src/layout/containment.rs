@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::candidate::Candidate;
 use super::counter::Counters;
 use super::suggest::Template;
-use super::{Notes, Series, suggest};
+use super::{HOUR, Notes, QUARTER_HOUR, Series, suggest};
 use crate::base::decision::Point;
 use crate::base::energy::Flow;
 use crate::base::error::Error;
@@ -14,7 +14,7 @@ use crate::base::unit::Unit;
 use crate::heading::Heading;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Form;
-use crate::layout::shape::Trend;
+use crate::layout::shape::{LIKELY_COUNTER_RISES, POSSIBLE_COUNTER, Trend};
 use crate::output::balance::Balance;
 use crate::output::report::Report;
 
@@ -22,6 +22,8 @@ use crate::output::report::Report;
 pub(super) const TOLERANCE: f64 = 0.02;
 /// The watt-hours to which a column of zeros is taken to be rounded.
 const DIGIT_OF_ZEROS: f64 = 10.0;
+/// A question names this many columns of a sum.
+const MAX_NAMED_TERMS: usize = 3;
 
 /// What must hold in a row in which the omitted columns have energy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +53,7 @@ pub(crate) struct Term {
     pub(super) form: Form,
     pub(super) is_fed_in: bool,
     mark: Option<DecimalMark>,
+    /// The watt-hours or watts in its unit.
     scale: f64,
     /// The value of its last digit, before scaling.
     digit: f64,
@@ -104,23 +107,22 @@ impl Containment {
                     .reduce(f64::max)
             })
         };
+        // A column without a unit is taken to have that of the others.
         let usual = taken
             .iter()
             .chain(omitted)
             .find_map(scale)
             .unwrap_or(Unit::KWh.scale());
+
         let term = |one: &&Series| Term {
             column: one.column,
-            form: if one.is_power() {
-                Form::Power
-            } else {
-                Form::Profile
-            },
+            form: one.form(),
             is_fed_in: one.quantity.map(Quantity::flow) == Some(Flow::FedIn),
             mark: table.proved_mark(one.column),
             scale: scale(one).unwrap_or(usual),
             digit: table.resolution(one.column),
         };
+
         let mut check = Self {
             omitted: omitted.iter().map(term).collect(),
             taken: taken.iter().map(term).collect(),
@@ -131,6 +133,8 @@ impl Containment {
             allows_gaps: relation == Relation::WithinIfComplete,
         };
         check.slack = check.terms().map(|term| term.digit * term.scale / 2.0).sum();
+
+        // The relation may know better than the heading what the omitted columns are.
         for term in &mut check.omitted {
             term.form = match relation {
                 Relation::Growth => Form::Counter,
@@ -172,38 +176,46 @@ impl Containment {
                 has_counter = true;
             }
         }
+
         if self.relation == Relation::Balance {
             self.adapt_balance(table, has_counter, step);
         } else if !self.spans_rows() && has_counter {
-            let mut is_exact = step >= 900;
-            for term in &mut self.omitted {
-                let trend = table.trend(term.column, |_| true);
-                is_exact &= term.form != Form::Power
-                    && trend.falls == 0
-                    && (trend.rises == 0 || trend.starts_above(3.0));
-                // Several meters in one column make any counter look erratic, and amounts pass as a counter that often restarts.
-                if term.form != Form::Power {
-                    term.form = Form::Counter;
-                }
-            }
-            self.relation = if is_exact {
-                Relation::Growth
-            } else {
-                Relation::Roughly
-            };
-        } else if !self.spans_rows() && self.is_power() && step < 900 {
+            self.adapt_to_counter(table, step);
+        } else if !self.spans_rows() && self.is_power() && is_momentary(step) {
             self.relation = Relation::Roughly;
         }
     }
 
+    /// The parts of a counter are counters too. They are compared exactly only if the sample bears that out.
+    fn adapt_to_counter(&mut self, table: &Candidate<'_>, step: i64) {
+        let mut is_exact = !is_momentary(step);
+        for term in &mut self.omitted {
+            if term.form == Form::Power {
+                is_exact = false;
+                continue;
+            }
+            let trend = table.trend(term.column);
+            is_exact &= trend.falls == 0 && (trend.rises == 0 || trend.starts_above(POSSIBLE_COUNTER));
+
+            // The trend doesn't decide the form: several meters in one column make any counter look erratic,
+            // and amounts pass as a counter that often restarts.
+            term.form = Form::Counter;
+        }
+        self.relation = if is_exact {
+            Relation::Growth
+        } else {
+            Relation::Roughly
+        };
+    }
+
     /// The grid's columns may be counters whether or not the house's are.
     fn adapt_balance(&mut self, table: &Candidate<'_>, has_counter: bool, step: i64) {
-        let trends = self.omitted.iter().map(|term| table.trend(term.column, |_| true));
+        let trends = self.omitted.iter().map(|term| table.trend(term.column));
         let trends: Vec<Trend> = trends.collect();
         let is_counter = |(term, trend): (&Term, &Trend)| {
             table.headings[term.column].is_counter()
-                || trend.rises > 0 && trend.starts_above(20.0)
-                || trend.rises >= 48
+                || trend.rises_from_high()
+                || trend.rises >= LIKELY_COUNTER_RISES
         };
         if !trends.iter().any(Trend::is_erratic)
             && (has_counter || self.omitted.iter().zip(&trends).any(is_counter))
@@ -212,11 +224,10 @@ impl Containment {
                 term.form = Form::Counter;
             }
         }
-        let has = |is_counter: bool| {
-            self.terms()
-                .any(|term| (term.form == Form::Counter) == is_counter)
-        };
-        self.lags = step < 900 || has(true) && has(false);
+
+        let has_both_forms = self.terms().any(|term| term.form == Form::Counter)
+            && self.terms().any(|term| term.form != Form::Counter);
+        self.lags = is_momentary(step) || has_both_forms;
     }
 
     /// Sets the slack of a check that spans rows, in watt-hours.
@@ -230,7 +241,7 @@ impl Containment {
             };
             match term.form {
                 Form::Counter => self.counter_slack += digit,
-                Form::Power => self.slack += digit / 2.0 * step as f64 / 3_600.0,
+                Form::Power => self.slack += digit / 2.0 * step as f64 / HOUR as f64,
                 Form::Profile | Form::Period => self.slack += digit / 2.0,
             }
         }
@@ -242,6 +253,7 @@ impl Containment {
         if omitted == 0.0 {
             return true;
         }
+
         let mut taken = 0.0;
         for term in &self.taken {
             match number(term) {
@@ -250,9 +262,15 @@ impl Containment {
                 None => {}
             }
         }
+
         let slack = self.slack + omitted * TOLERANCE;
         omitted <= taken + slack && (self.relation != Relation::Equal || taken <= omitted + slack)
     }
+}
+
+/// Whether rows are so close together that their values are taken to be momentary, as a logger's are.
+fn is_momentary(step: i64) -> bool {
+    step < QUARTER_HOUR
 }
 
 /// Whether a counter ever stands still between two sampled rows that both have an amount.
@@ -293,26 +311,29 @@ impl Checks {
             spares.entry(of).or_default().push(one);
         }
         let taken = || series.iter().filter(|one| one.spare_for.is_none());
+
         // Other parts are compared with their total when they are booked.
-        for total in
-            taken().filter(|one| counters.of_column(one.column) == Some(true) || one.is_power() && step < 900)
-        {
+        let needs_check = |one: &&Series| {
+            counters.of_column(one.column) == Some(true) || one.is_power() && is_momentary(step)
+        };
+        for total in taken().filter(needs_check) {
             let mut parts = spares.get(&total.column).cloned().unwrap_or_default();
             parts.retain(|one| one.rank.is_part && !one.is_listed);
             if !parts.is_empty() {
-                notes
-                    .checks
-                    .push(Containment::new(table, &parts, Relation::Within, &[total]));
+                notes.check(table, &parts, Relation::Within, &[total]);
             }
         }
+
         if notes.checks.is_empty() {
             return Self::default();
         }
+
         let mut checks = Self {
-            names: (0..table.names.len()).map(|column| table.name(column)).collect(),
+            names: table.columns().map(|column| table.name(column)).collect(),
             answer: Template::new(table, &Vec::from_iter(taken().cloned()), |_| ""),
             ..Self::default()
         };
+
         let columns: BTreeSet<usize> = taken().map(|one| one.column).collect();
         for mut check in notes.checks.drain(..) {
             check.adapt(table, counters, step);
@@ -320,6 +341,7 @@ impl Checks {
                 checks.in_row.push(check);
                 continue;
             }
+
             // A column that was left out in turn has a reason of its own.
             check.taken.retain(|term| columns.contains(&term.column));
             if !check.taken.is_empty() {
@@ -346,6 +368,7 @@ impl Checks {
         if balance.holds() {
             return Ok(());
         }
+
         let names = [&check.taken, &check.omitted]
             .map(|terms| terms.iter().map(|term| self.names[term.column].clone()).collect());
         let open: Vec<usize> = check.terms().map(|term| term.column).collect();
@@ -359,18 +382,20 @@ impl Checks {
         let [omitted, taken] = [&check.omitted, &check.taken].map(|terms| {
             let names: Vec<&str> = terms
                 .iter()
-                .take(3)
+                .take(MAX_NAMED_TERMS)
                 .map(|term| self.names[term.column].as_str())
                 .collect();
-            names.join(" + ") + if terms.len() > 3 { " + ..." } else { "" }
+            let is_cut = terms.len() > MAX_NAMED_TERMS;
+            names.join(" + ") + if is_cut { " + ..." } else { "" }
         });
-        let doubt = match (check.taken.is_empty(), check.spans_rows()) {
-            (true, _) => "had only zeros so far, and may be metered electricity".to_owned(),
-            (_, true) => {
-                format!("seems to be counted in {taken}, but has more energy in this row or just before it")
-            }
-            _ => format!("seems to be counted in {taken}, but this row contradicts that"),
+        let doubt = if check.taken.is_empty() {
+            "had only zeros so far, and may be metered electricity".to_owned()
+        } else if check.spans_rows() {
+            format!("seems to be counted in {taken}, but has more energy in this row or just before it")
+        } else {
+            format!("seems to be counted in {taken}, but this row contradicts that")
         };
+
         let open: Vec<usize> = check.terms().map(|term| term.column).collect();
         let mut answer = self.answer.clone();
         if check.relation != Relation::WithinIfComplete {
@@ -387,14 +412,8 @@ impl Checks {
 /// The question about a column that has more energy than the one that its heading says it repeats.
 pub(super) fn has_more(table: &Candidate<'_>, column: usize, of: usize, all: &[Series]) -> Error {
     let open: Vec<usize> = all.iter().map(|one| one.column).collect();
-    Error::ask(
-        table.point([column, of]),
-        format!(
-            "line {}: {} shows energy that {} doesn't have",
-            table.line,
-            table.name(column),
-            table.name(of)
-        ),
-        suggest::layout(table, &[], &open),
-    )
+    let name = table.name(column);
+    let finding = format!("{name} shows energy that {} doesn't have", table.name(of));
+    let advice = suggest::layout(table, &[], &open);
+    table.ask(table.point([column, of]), finding, advice)
 }

@@ -1,12 +1,15 @@
 //! Detects whether numbers are counter readings or amounts per interval.
+//!
+//! Each column, or each register in it, gets a [`Hint`] from its heading and the layout. Those with the same
+//! hint are decided together, by how their sampled numbers move.
 
 use std::collections::BTreeMap;
 
 use super::candidate::Candidate;
 use super::descriptors::Descriptors;
-use super::registers::{Registers, RowMeaning, RowType};
+use super::registers::{Registers, RowType};
 use super::series::Series;
-use super::{Notes, TimeColumns, clean, suggest};
+use super::{HOUR, Notes, TimeColumns, clean, suggest};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
 use crate::base::energy::Unit;
@@ -14,11 +17,32 @@ use crate::base::error::Error;
 use crate::base::timestamp::IntervalLabel;
 use crate::heading::Heading;
 use crate::heading::rank::Form;
-use crate::layout::shape::Trend;
+use crate::layout::shape::{CLEAR_COUNTER, LIKELY_COUNTER, POSSIBLE_COUNTER, Trend};
 use crate::options::Column;
 
 /// In so many seconds no house uses more and more, and the sun goes down.
-const MOST_OF_A_DAY: i64 = 20 * 3_600;
+const NEARLY_A_DAY: i64 = 20 * HOUR;
+/// A sequence that never falls and starts high needs this many rises to look like a counter.
+const MIN_RISES: usize = 4;
+/// A counter that restarts, as one of each day's energy does, needs this many, and this many for each fall.
+const MIN_RISES_WITH_RESTARTS: usize = 16;
+const MIN_RISES_PER_RESTART: usize = 12;
+/// Unhinted numbers that never fall are a question after this many rises.
+const DOUBTFUL_RISES: usize = 6;
+/// The same beside a column that stands still above 0, as one counter does while the other runs.
+const DOUBTFUL_RISES_BESIDE_IDLE: usize = 2;
+/// A column stands still if it has this many numbers and no rise.
+const MIN_IDLE_NUMBERS: usize = 4;
+/// Numbers that sometimes fall are still a question if they start at this many times their largest rise.
+const COUNTER_DESPITE_FALLS: f64 = 1_000.0;
+/// A higher number with a fraction is more likely a reading in kilowatt-hours than an amount.
+const MAX_USUAL_AMOUNT: f64 = 100.0;
+/// A column with more registers than this has something else, so no more are examined.
+const MAX_REGISTERS: usize = 64;
+
+const ARE_AMOUNTS: &str = "the numbers are amounts per interval, not counter readings";
+const ONLY_RISES: &str =
+    "only ever rises, so it could be a counter's readings or the amounts of each interval";
 
 /// Which columns and registers are counters.
 #[derive(Clone, Debug, Default)]
@@ -50,15 +74,14 @@ impl Counters {
         let mut all = self
             .decided
             .range((column, String::new())..(column + 1, String::new()))
-            .map(|(_, is)| *is);
-        all.next().filter(|first| all.all(|is| is == *first))
+            .map(|(_, is_counter)| *is_counter);
+        all.next().filter(|first| all.all(|other| other == *first))
     }
 
     /// Statistics give an interval's start with the count at its end, so a heading that says "start" leaves the count's time open.
     pub(super) fn review_time(&self, table: &Candidate<'_>, when: &TimeColumns, notes: &mut Notes) {
-        let names_start = |column: usize| table.headings[column].names() == Some(IntervalLabel::Start);
-        let has_only_starts = matches!(when, TimeColumns::One(..) | TimeColumns::Hour { .. })
-            && when.columns().into_iter().any(names_start);
+        let has_only_starts =
+            matches!(when, TimeColumns::One(..) | TimeColumns::Hour { .. }) && has_start_heading(table, when);
         if self.others && has_only_starts && table.given.counters.count_at.is_none() {
             let what =
                 "each count was read at its row's time, and not at the end of the interval that starts then";
@@ -72,13 +95,15 @@ impl Counters {
     }
 
     pub(super) fn are_all(&self) -> bool {
-        self.decided.values().all(|is| *is) && self.others
+        self.decided.values().all(|is_counter| *is_counter) && self.others
     }
 }
 
-/// What a heading or a register says of it.
+/// What says that numbers are counter readings, from the strongest evidence to none. Groups are decided in
+/// this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Hint {
+    /// A layout, a unit of power or a dropped counter beside them decides it.
     Settled(bool),
     /// `Zählerstand`
     Word,
@@ -96,6 +121,7 @@ struct Sequence<'a> {
     trend: Trend,
 }
 
+/// What the decision rests on, besides the series themselves.
 pub(super) struct Evidence<'a, 'b> {
     pub(super) table: &'a Candidate<'b>,
     pub(super) when: &'a TimeColumns,
@@ -113,43 +139,71 @@ impl Evidence<'_, '_> {
         notes: &mut Notes,
     ) -> Result<Counters, Error> {
         let table = self.table;
-        let stated = |one: &Series| {
-            table
-                .listed(one.column)
-                .and_then(|said| said.counter)
-                .or(table.options.counter)
+        let is_stated_for = |one: &Series| {
+            let role = table.user.column(&table.names[one.column]);
+            matches!(role, Some(Column::Values(values)) if values.counter.is_some())
         };
         let mut counters = Counters {
-            is_stated: table.user.counter.is_some() || series.iter().any(|one| matches!(table.user.column(&table.names[one.column]), Some(Column::Values(said)) if said.counter.is_some())),
+            is_stated: table.user.counter.is_some() || series.iter().any(is_stated_for),
             ..Counters::default()
         };
-        if matches!(self.when, TimeColumns::Day { .. }) {
+        if self.when.has_row_per_day() {
             counters.others = table.options.counter == Some(true);
             return Ok(counters);
         }
-        let mut groups = BTreeMap::<Hint, Vec<Sequence<'_>>>::new();
-        for (register, (row_type, is_power)) in first_rows(table, descriptors, registers) {
+
+        let groups = self.group_by_hint(series, descriptors, registers);
+        for (hint, sequences) in &groups {
+            let group = Group {
+                evidence: self,
+                hint: *hint,
+                sequences,
+                series,
+            };
+            let is_counter = group.is_counter(counters.others)?;
+
+            // One key can't describe a table that has both counters and amounts.
+            let is_mixed = groups.len() > 1 || !is_counter && group.has(|trend| self.is_counter_like(trend));
+            let point = if !is_mixed {
+                Key::Counter.into()
+            } else if descriptors.register.is_none() {
+                table.point(sequences.iter().map(|one| one.series.column))
+            } else {
+                Point::Other
+            };
+            group.note(is_counter, point, &counters, notes);
+
+            counters.others |= is_counter;
+            for one in sequences {
+                let key = (one.series.column, one.register.clone());
+                counters.decided.insert(key, is_counter);
+            }
+        }
+        Ok(counters)
+    }
+
+    fn group_by_hint<'s>(
+        &self,
+        series: &'s [Series],
+        descriptors: &Descriptors,
+        registers: &Registers,
+    ) -> BTreeMap<Hint, Vec<Sequence<'s>>> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (register, first_row) in first_rows(self.table, descriptors, registers) {
+            let of_register = Heading::read(&register);
+            let unit = Heading::read(&cleaned_cell(first_row, descriptors.only_unit())).unit();
+            let is_row_power =
+                unit.is_some_and(Unit::is_power) || of_register.unit().is_some_and(Unit::is_power);
+
             for one in series {
-                let is_wanted = |row: &[String]| {
-                    RowType::cells(descriptors, row).eq(RowType::cells(descriptors, row_type))
+                let hint = if is_row_power || one.is_power() && one.unit_column.is_none() {
+                    Hint::Settled(false)
+                } else {
+                    self.hint_for_energy(one, &of_register)
                 };
-                let heading = &table.headings[one.column];
-                let of_row = Heading::read(&register);
-                let hint = match (stated(one), heading.obis_form.or(of_row.obis_form)) {
-                    _ if one.is_power() && one.unit_column.is_none()
-                        || is_power
-                        || of_row.unit().is_some_and(|unit| unit.is_power()) =>
-                    {
-                        Hint::Settled(false)
-                    }
-                    (Some(said), _) => Hint::Settled(said),
-                    _ if heading.is_counter() || of_row.is_counter() => Hint::Word,
-                    _ if self.had_counter => Hint::Settled(false),
-                    (_, Some((Form::Counter, _))) => Hint::Code,
-                    _ if heading.is_tariff_register() => Hint::Tariff,
-                    _ => Hint::None,
-                };
-                let trend = table.trend(one.column, is_wanted);
+                let trend = self
+                    .table
+                    .trend_in(one.column, |row| RowType::is_same(descriptors, row, first_row));
                 groups.entry(hint).or_default().push(Sequence {
                     series: one,
                     register: register.clone(),
@@ -157,269 +211,267 @@ impl Evidence<'_, '_> {
                 });
             }
         }
-        for (hint, group) in &groups {
-            let is_counter = self.is_counter(*hint, group, counters.others, series)?;
-            let reason = self.reason(*hint, group, is_counter);
-            // One key can't describe a table that has both counters and amounts.
-            let is_mixed =
-                groups.len() > 1 || !is_counter && group.iter().any(|one| self.is_counter_like(&one.trend));
-            let point = match (is_mixed, descriptors.register) {
-                (false, _) => Key::Counter.into(),
-                (true, None) => table.point(group.iter().map(|one| one.series.column)),
-                (true, Some(_)) => Point::Other,
-            };
-            if !matches!(hint, Hint::Settled(_) | Hint::Word) && (is_counter || self.has_moments()) {
-                if is_counter {
-                    notes.decide(
-                        Assumption::inferred(
-                            point,
-                            "the numbers are counter readings",
-                            Advice::set(Key::Counter, false),
-                        )
-                        .because(reason),
-                    )
-                } else {
-                    notes.decide(
-                        Assumption::inferred(
-                            point,
-                            "the numbers are amounts per interval, not counter readings",
-                            Advice::set(Key::Counter, true),
-                        )
-                        .because(reason),
-                    )
-                }
-            } else if reason == Reason::Guessed {
-                notes.decide(Assumption::guess(
-                    point,
-                    "the numbers are amounts per interval, not counter readings",
-                ));
-            } else {
-                notes.settle(
-                    if counters.is_stated {
-                        Reason::Stated
-                    } else {
-                        reason
-                    },
-                    "whether the numbers are counter readings",
-                );
-            }
-            counters.others |= is_counter;
-            let keys = group
-                .iter()
-                .map(|one| ((one.series.column, one.register.clone()), is_counter));
-            counters.decided.extend(keys);
-        }
-        Ok(counters)
+        groups
     }
 
-    /// Numbers can prove that they are no counter's readings, but not that they are.
-    fn reason(&self, hint: Hint, group: &[Sequence<'_>], is_counter: bool) -> Reason {
-        let is_zero = |trend: &Trend| trend.first == 0.0 && trend.rises + trend.falls == 0;
-        let may_be_counter = |trend: &Trend| {
-            self.is_counter_like(trend)
-                || trend.starts_above(20.0)
-                    && (trend.rises > 0 || trend.first > 100.0 && trend.first.fract() != 0.0)
-        };
-        let names_start = |column: usize| self.table.headings[column].names() == Some(IntervalLabel::Start);
-        let has_intervals = !self.has_moments() || self.when.columns().into_iter().any(names_start);
-        let mut trends = group.iter().map(|one| &one.trend);
-        match hint {
-            Hint::Settled(_) | Hint::Word => Reason::Known,
-            _ if is_counter => Reason::Known.only_if(hint == Hint::Code),
-            _ if trends
-                .clone()
-                .all(|trend| is_zero(trend) || trend.is_erratic() && !trend.starts_above(20.0)) =>
-            {
-                Reason::Proved
-            }
-            _ => Reason::Known
-                .only_if(has_intervals && trends.all(|trend| trend.is_erratic() || !may_be_counter(trend))),
+    fn hint_for_energy(&self, one: &Series, register: &Heading) -> Hint {
+        let heading = &self.table.headings[one.column];
+        let listed = self.table.listed(one.column).and_then(|values| values.counter);
+        if let Some(is_counter) = listed.or(self.table.options.counter) {
+            Hint::Settled(is_counter)
+        } else if heading.is_counter() || register.is_counter() {
+            Hint::Word
+        } else if self.had_counter {
+            Hint::Settled(false)
+        } else if let Some((Form::Counter, _)) = heading.obis_form.or(register.obis_form) {
+            Hint::Code
+        } else if heading.is_tariff_register() {
+            Hint::Tariff
+        } else {
+            Hint::None
         }
     }
 
     /// Whether each row names one moment, as a counter's readings do, and not an interval.
     fn has_moments(&self) -> bool {
-        matches!(self.when, TimeColumns::One(..))
-    }
-
-    /// Decides for sequences with the same hint. `has_counters` if others of the table are counters.
-    fn is_counter(
-        &self,
-        hint: Hint,
-        group: &[Sequence<'_>],
-        has_counters: bool,
-        series: &[Series],
-    ) -> Result<bool, Error> {
-        let find = |is: &dyn Fn(&Trend) -> bool| group.iter().find(|one| is(&one.trend));
-        let ask = |one: &Sequence<'_>, why: &str, answer: Advice| {
-            let is_mixed =
-                find(&Trend::is_erratic).is_some() && group.len() > 1 || group.len() < series.len();
-            let point = match (is_mixed, one.register.is_empty()) {
-                (false, _) => Key::Counter.into(),
-                (true, true) => self.table.point([one.series.column]),
-                (true, false) => Point::Other,
-            };
-            let name = if one.register.is_empty() {
-                self.table.name(one.series.column)
-            } else {
-                one.register.clone()
-            };
-            Err(Error::ask(
-                point,
-                format!("line {}: {name} {why}", self.table.line),
-                answer,
-            ))
-        };
-        let rises = "only ever rises, so it could be a counter's readings or the amounts of each interval";
-        let is_high = |trend: &Trend| trend.rises > 0 && trend.starts_above(20.0);
-        let falling = find(&|trend| trend.is_erratic() || trend.falls_often() && !is_high(trend));
-        let rising = find(&|trend| self.is_counter_like(trend));
-        match hint {
-            Hint::Settled(said) => Ok(said),
-            Hint::Word => match find(&Trend::is_erratic) {
-                Some(one) => ask(
-                    one,
-                    "is named like a counter, but often falls",
-                    Advice::choices(Key::Counter),
-                ),
-                None => Ok(true),
-            },
-            _ if falling.is_some() => match find(&Trend::is_clearly_a_counter) {
-                Some(one) if one.register.is_empty() => {
-                    let is_counter = |one: &Series| {
-                        group.iter().any(|own| {
-                            own.series.column == one.column
-                                && own.trend.falls == 0
-                                && own.trend.starts_above(20.0) | self.is_counter_like(&own.trend)
-                        })
-                    };
-                    let setting = |one: &Series| {
-                        if is_counter(one) {
-                            ", counter = true"
-                        } else {
-                            ", counter = false"
-                        }
-                    };
-                    // A counter may repeat the amounts beside it.
-                    let has_rival = |one: &Series| {
-                        let mut same = series
-                            .iter()
-                            .filter(|other| (&other.meter, other.flow) == (&one.meter, one.flow));
-                        same.any(|other| is_counter(other) != is_counter(one))
-                    };
-                    let settled: Vec<Series> = series.iter().filter(|one| !has_rival(one)).cloned().collect();
-                    let all: Vec<usize> = series.iter().map(|one| one.column).collect();
-                    ask(
-                        one,
-                        "only ever rises like a counter, unlike other columns",
-                        suggest::with(self.table, &settled, &all, setting),
-                    )
-                }
-                Some(one) => ask(
-                    one,
-                    "only ever rises like a counter, unlike other registers",
-                    Advice::layout(format!(
-                        "registers = {{ {} = \"ignore\" }}",
-                        suggest::quoted(&one.register)
-                    )),
-                ),
-                None => Ok(false),
-            },
-            _ if !self.has_moments() => match (find(&is_high), find(&Trend::is_clearly_a_counter)) {
-                (Some(_), _) if hint == Hint::Code => Ok(true),
-                (_, Some(one)) => ask(one, rises, Advice::choices(Key::Counter)),
-                _ => Ok(false),
-            },
-            Hint::Tariff => Ok(true),
-            _ if has_counters || rising.is_some() => Ok(true),
-            Hint::Code => match (
-                find(&|trend| trend.starts_above(3.0)),
-                find(&|trend| trend.rises > 0),
-            ) {
-                (None, Some(one)) => ask(one, rises, Advice::choices(Key::Counter)),
-                _ => Ok(true),
-            },
-            Hint::None if find(&|trend| trend.falls > 0).is_some() => {
-                match find(&|trend| is_high(trend) && trend.starts_above(1_000.0) && !trend.falls_often()) {
-                    Some(one) => ask(
-                        one,
-                        "could be a counter's readings or the amounts of each interval",
-                        Advice::choices(Key::Counter),
-                    ),
-                    None => Ok(false),
-                }
-            }
-            Hint::None => {
-                // One counter stands still while the other runs.
-                let is_idle = |trend: &Trend| trend.count >= 4 && trend.rises == 0 && trend.first > 0.0;
-                let needed = if find(&is_idle).is_some() { 2 } else { 6 };
-                let is_large = |trend: &Trend| {
-                    trend.count > 1
-                        && trend.first > 100.0
-                        && trend.first.fract() != 0.0
-                        && trend.starts_above(100.0)
-                };
-                let is_kwh = |one: &&Sequence<'_>| {
-                    !matches!(one.series.unit, Some(Unit::Wh | Unit::Ws)) && !one.series.is_power()
-                };
-                let large = group.iter().filter(is_kwh).find(|one| is_large(&one.trend));
-                match find(&|trend| trend.rises >= needed || trend.count >= 3 && is_high(trend)).or(large) {
-                    Some(one) => ask(one, rises, Advice::choices(Key::Counter)),
-                    None => Ok(false),
-                }
-            }
-        }
+        self.when.is_single()
     }
 
     /// Counters never fall, and add little beside what they show; or they restart each day, where energy would rise and fall.
     fn is_counter_like(&self, trend: &Trend) -> bool {
-        let is_a_day =
-            i64::try_from(trend.count).is_ok_and(|count| count.saturating_mul(self.step) >= MOST_OF_A_DAY);
-        trend.falls == 0 && trend.rises >= 4 && trend.starts_above(3.0)
-            || is_a_day && trend.rises >= 16 && trend.falls * 12 <= trend.rises
+        let is_steady = trend.falls == 0 && trend.rises >= MIN_RISES && trend.starts_above(POSSIBLE_COUNTER);
+        let covers_a_day =
+            i64::try_from(trend.count).is_ok_and(|count| count.saturating_mul(self.step) >= NEARLY_A_DAY);
+        let seldom_restarts =
+            trend.rises >= MIN_RISES_WITH_RESTARTS && trend.falls * MIN_RISES_PER_RESTART <= trend.rises;
+        is_steady || covers_a_day && seldom_restarts
     }
 }
 
-/// The first sampled row of each register that counts energy, and whether its unit is one of power.
+/// The sequences with the same hint.
+struct Group<'a> {
+    evidence: &'a Evidence<'a, 'a>,
+    hint: Hint,
+    sequences: &'a [Sequence<'a>],
+    /// All series of the table.
+    series: &'a [Series],
+}
+
+impl Group<'_> {
+    fn find(&self, matches: impl Fn(&Trend) -> bool) -> Option<&Sequence<'_>> {
+        self.sequences.iter().find(|one| matches(&one.trend))
+    }
+
+    fn has(&self, matches: impl Fn(&Trend) -> bool) -> bool {
+        self.find(matches).is_some()
+    }
+
+    /// Whether they are counters. `has_counters` if an earlier group of the table is.
+    fn is_counter(&self, has_counters: bool) -> Result<bool, Error> {
+        let falls_like_amounts =
+            |trend: &Trend| trend.is_erratic() || trend.falls_often() && !trend.rises_from_high();
+        match self.hint {
+            Hint::Settled(is_counter) => Ok(is_counter),
+            Hint::Word => {
+                self.ask_if_any(Trend::is_erratic, "is named like a counter, but often falls")?;
+                Ok(true)
+            }
+            _ if self.has(falls_like_amounts) => match self.find(Trend::is_clearly_a_counter) {
+                Some(one) => Err(self.ask_about_exception(one)),
+                None => Ok(false),
+            },
+            // Rows that name intervals have amounts, unless both the code and the numbers say otherwise.
+            _ if !self.evidence.has_moments() => {
+                if self.hint == Hint::Code && self.has(Trend::rises_from_high) {
+                    return Ok(true);
+                }
+                self.ask_if_any(Trend::is_clearly_a_counter, ONLY_RISES)?;
+                Ok(false)
+            }
+            Hint::Tariff => Ok(true),
+            _ if has_counters || self.has(|trend| self.evidence.is_counter_like(trend)) => Ok(true),
+            Hint::Code => {
+                if !self.has(|trend| trend.starts_above(POSSIBLE_COUNTER)) {
+                    self.ask_if_any(|trend| trend.rises > 0, ONLY_RISES)?;
+                }
+                Ok(true)
+            }
+            Hint::None => {
+                self.ask_unless_amounts()?;
+                Ok(false)
+            }
+        }
+    }
+
+    /// Asks if numbers without any hint move too much like a counter to be booked as amounts.
+    fn ask_unless_amounts(&self) -> Result<(), Error> {
+        if self.has(|trend| trend.falls > 0) {
+            let stays_high = |trend: &Trend| {
+                trend.rises_from_high() && trend.starts_above(COUNTER_DESPITE_FALLS) && !trend.falls_often()
+            };
+            let why = "could be a counter's readings or the amounts of each interval";
+            return self.ask_if_any(stays_high, why);
+        }
+
+        let is_idle =
+            |trend: &Trend| trend.count >= MIN_IDLE_NUMBERS && trend.rises == 0 && trend.first > 0.0;
+        let doubtful_rises = if self.has(is_idle) {
+            DOUBTFUL_RISES_BESIDE_IDLE
+        } else {
+            DOUBTFUL_RISES
+        };
+        let keeps_rising =
+            |trend: &Trend| trend.rises >= doubtful_rises || trend.count >= 3 && trend.rises_from_high();
+        self.ask_if_any(keeps_rising, ONLY_RISES)?;
+
+        // In watt-hours or watts, large numbers are ordinary.
+        let is_large = |one: &&Sequence<'_>| {
+            !matches!(one.series.unit, Some(Unit::Wh | Unit::Ws))
+                && !one.series.is_power()
+                && one.trend.count > 1
+                && starts_like_a_reading(&one.trend)
+                && one.trend.starts_above(CLEAR_COUNTER)
+        };
+        match self.sequences.iter().find(is_large) {
+            Some(one) => Err(self.ask(one, ONLY_RISES, Advice::choices(Key::Counter))),
+            None => Ok(()),
+        }
+    }
+
+    /// The question about a clear counter beside sequences that fall like amounts.
+    fn ask_about_exception(&self, counter: &Sequence<'_>) -> Error {
+        if !counter.register.is_empty() {
+            let register = suggest::quoted(&counter.register);
+            let advice = Advice::layout(format!("registers = {{ {register} = \"ignore\" }}"));
+            let why = "only ever rises like a counter, unlike other registers";
+            return self.ask(counter, why, advice);
+        }
+
+        let is_counter = |one: &Series| {
+            self.sequences.iter().any(|own| {
+                own.series.column == one.column
+                    && own.trend.falls == 0
+                    && (own.trend.starts_above(LIKELY_COUNTER) || self.evidence.is_counter_like(&own.trend))
+            })
+        };
+        // A counter may repeat the amounts beside it, so the user must choose between the two.
+        let has_rival = |one: &Series| {
+            let is_same = |other: &&Series| other.meter == one.meter && other.flow == one.flow;
+            let mut same = self.series.iter().filter(is_same);
+            same.any(|other| is_counter(other) != is_counter(one))
+        };
+
+        let settled = Vec::from_iter(self.series.iter().filter(|one| !has_rival(one)).cloned());
+        let all: Vec<usize> = self.series.iter().map(|one| one.column).collect();
+        let setting = |one: &Series| format!(", counter = {}", is_counter(one));
+        let advice = suggest::with(self.evidence.table, &settled, &all, setting);
+        let why = "only ever rises like a counter, unlike other columns";
+        self.ask(counter, why, advice)
+    }
+
+    fn ask_if_any(&self, is_doubtful: impl Fn(&Trend) -> bool, why: &str) -> Result<(), Error> {
+        match self.find(is_doubtful) {
+            Some(one) => Err(self.ask(one, why, Advice::choices(Key::Counter))),
+            None => Ok(()),
+        }
+    }
+
+    fn ask(&self, one: &Sequence<'_>, why: &str, advice: Advice) -> Error {
+        let table = self.evidence.table;
+        let (name, own_point) = match one.register.as_str() {
+            "" => (table.name(one.series.column), table.point([one.series.column])),
+            register => (register.to_owned(), Point::Other),
+        };
+        let count = self.sequences.len();
+        let is_mixed = self.has(Trend::is_erratic) && count > 1 || count < self.series.len();
+        let point = if is_mixed { own_point } else { Key::Counter.into() };
+        table.ask(point, format!("{name} {why}"), advice)
+    }
+
+    /// Records the decision and its reason.
+    fn note(&self, is_counter: bool, point: Point, counters: &Counters, notes: &mut Notes) {
+        let reason = self.reason(is_counter);
+        let is_inferred = !matches!(self.hint, Hint::Settled(_) | Hint::Word);
+        if is_inferred && (is_counter || self.evidence.has_moments()) {
+            let what = if is_counter {
+                "the numbers are counter readings"
+            } else {
+                ARE_AMOUNTS
+            };
+            let advice = Advice::set(Key::Counter, !is_counter);
+            notes.decide(Assumption::inferred(point, what, advice).because(reason));
+        } else if reason == Reason::Guessed {
+            notes.decide(Assumption::guess(point, ARE_AMOUNTS));
+        } else {
+            let reason = if counters.is_stated {
+                Reason::Stated
+            } else {
+                reason
+            };
+            notes.settle(reason, "whether the numbers are counter readings");
+        }
+    }
+
+    /// Numbers can prove that they are no counter's readings, but not that they are.
+    fn reason(&self, is_counter: bool) -> Reason {
+        if matches!(self.hint, Hint::Settled(_) | Hint::Word) {
+            return Reason::Known;
+        }
+        if is_counter {
+            return Reason::Known.only_if(self.hint == Hint::Code);
+        }
+
+        let is_zero = |trend: &Trend| trend.first == 0.0 && trend.rises + trend.falls == 0;
+        let is_no_counter =
+            |trend: &Trend| is_zero(trend) || trend.is_erratic() && !trend.starts_above(LIKELY_COUNTER);
+        if self.sequences.iter().all(|one| is_no_counter(&one.trend)) {
+            return Reason::Proved;
+        }
+
+        let evidence = self.evidence;
+        let may_be_counter = |trend: &Trend| {
+            let is_high =
+                trend.starts_above(LIKELY_COUNTER) && (trend.rises > 0 || starts_like_a_reading(trend));
+            !trend.is_erratic() && (evidence.is_counter_like(trend) || is_high)
+        };
+        let has_intervals = !evidence.has_moments() || has_start_heading(evidence.table, evidence.when);
+        Reason::Known.only_if(has_intervals && !self.has(may_be_counter))
+    }
+}
+
+fn starts_like_a_reading(trend: &Trend) -> bool {
+    trend.first > MAX_USUAL_AMOUNT && trend.first.fract() != 0.0
+}
+
+/// Whether a heading says that the times are the starts of intervals.
+fn has_start_heading(table: &Candidate<'_>, when: &TimeColumns) -> bool {
+    let names_start = |column: usize| table.headings[column].names() == Some(IntervalLabel::Start);
+    when.columns().into_iter().any(names_start)
+}
+
+fn cleaned_cell(row: &[String], column: Option<usize>) -> String {
+    column
+        .and_then(|column| row.get(column))
+        .map(|cell| clean(cell))
+        .unwrap_or_default()
+}
+
+/// The first sampled row of each register that counts energy.
 fn first_rows<'a>(
     table: &'a Candidate<'_>,
     descriptors: &Descriptors,
     registers: &Registers,
-) -> BTreeMap<String, (&'a [String], bool)> {
-    /// More registers than this are no registers.
-    const MOST: usize = 64;
+) -> BTreeMap<String, &'a [String]> {
     let mut first = BTreeMap::new();
-    let mut previous: Option<&[String]> = None;
-    for row in &table.sample.rows {
-        let cell = |column: Option<usize>| {
-            column
-                .and_then(|column| row.get(column))
-                .map(|cell| clean(cell))
-                .unwrap_or_default()
-        };
-        let register = cell(descriptors.register);
-        let is_repeated = previous.replace(row).is_some_and(|previous| {
-            RowType::cells(descriptors, previous).eq(RowType::cells(descriptors, row))
-        });
-        if is_repeated || first.len() >= MOST || first.contains_key(&register) {
-            continue;
-        }
-        if matches!(
-            registers.counts(&RowType::of(descriptors, row)),
-            Ok(RowMeaning::Energy { .. })
-        ) {
-            let unit = Heading::read(&cell(
-                descriptors
-                    .units
-                    .first()
-                    .copied()
-                    .filter(|_| descriptors.units.len() == 1),
-            ))
-            .unit();
-            first.insert(
-                register,
-                (row.as_slice(), unit.is_some_and(|unit| unit.is_power())),
-            );
+    let rows = &table.sample.rows;
+    for run in rows.chunk_by(|row, next| RowType::is_same(descriptors, row, next)) {
+        let row = run[0].as_slice();
+        let register = cleaned_cell(row, descriptors.register);
+        if first.len() < MAX_REGISTERS
+            && !first.contains_key(&register)
+            && registers.is_energy(&RowType::of(descriptors, row))
+        {
+            first.insert(register, row);
         }
     }
     first

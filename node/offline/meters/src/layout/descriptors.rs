@@ -9,7 +9,10 @@ use crate::options::Role;
 
 /// Codes for the direction of energy are few: two of active energy, and at most six of reactive energy.
 const MAX_DIRECTION_CODES: usize = 8;
+/// A column with more different texts names no kinds of row, unless it is one of a price file.
+const MAX_KINDS: usize = 24;
 
+/// The indexes of a table's describing columns.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Descriptors {
     pub(crate) meter: Option<usize>,
@@ -34,70 +37,87 @@ impl Descriptors {
 
     /// Finds them in a table that tells time by the columns `when`.
     pub(super) fn find(table: &Candidate<'_>, when: &BTreeSet<usize>) -> Self {
-        let named = |role: Role, is: fn(&Heading) -> bool| {
+        let named = |role: Role, is_named: fn(&Heading) -> bool| {
             table.all_where(role, |column| {
                 let heading = &table.headings[column];
                 // `Verbrauch (Einheit kWh)` and `Zählpunkt AT00… kWh` are values.
                 let may_be_value = heading.unit().is_some()
                     || role == Role::Unit
                     || role == Role::Register && heading.obis.is_some();
-                is(heading) && !when.contains(&column) && !(may_be_value && table.is_numeric(column))
+                is_named(heading) && !when.contains(&column) && !(may_be_value && table.is_numeric(column))
             })
         };
-        let whose = || table.all_where(Role::Meter, |column| is_whose(table, column, when));
-        let meters = named(Role::Meter, Heading::is_meter);
-        let other = || {
-            let whose = whose().first().copied();
-            let known = whose.map_or(1, |column| table.texts(column).len().max(1));
-            let mut ids = named(Role::Meter, Heading::is_meter_id).into_iter();
-            ids.find(|column| table.texts(*column).len() > known).or(whose)
-        };
+
+        let meter = named(Role::Meter, Heading::is_meter)
+            .first()
+            .copied()
+            .or_else(|| {
+                // A column of ids wins over one of owners only if it tells more meters apart.
+                let owners = table.all_where(Role::Meter, |column| is_whose(table, column, when));
+                let owner = owners.first().copied();
+                let owner_count = owner.map_or(1, |column| table.texts(column).len().max(1));
+                let mut ids = named(Role::Meter, Heading::is_meter_id).into_iter();
+                ids.find(|column| table.texts(*column).len() > owner_count)
+                    .or(owner)
+            });
+        let register = named(Role::Register, Heading::is_register)
+            .into_iter()
+            .find(|column| !has_angles(table, *column))
+            .or_else(|| register_by_cells(table, when, meter));
         let mut descriptors = Self {
-            meter: meters.first().copied().or_else(other),
-            register: named(Role::Register, Heading::is_register)
-                .into_iter()
-                .find(|column| !has_angles(table, *column)),
-            kinds: Vec::new(),
-            step: None,
-            step_is_seconds: false,
-            day_flags: BTreeMap::new(),
+            meter,
+            register,
             units: named(Role::Unit, Heading::is_unit),
             qualities: named(Role::Quality, Heading::is_quality),
+            ..Self::default()
         };
-        descriptors.register = descriptors
-            .register
-            .or_else(|| register(table, when, descriptors.meter));
-        let is_free = |column: &usize| {
-            !when.contains(column) && !descriptors.has(*column) && table.role(*column).is_none()
-        };
-        let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
-        for column in free {
-            // Austrian reports grade each value L1 to L3, in a column without a heading.
-            let is_grade = |cell: &str| matches!(cell.trim(), "L1" | "L2" | "L3");
-            if table.cells(column).next().is_some() && table.cells(column).all(is_grade) {
-                if matches!(table.names[column].as_str(), "" | "MM") {
-                    descriptors.qualities.push(column);
-                }
-            } else if is_kind(table, column) && !names_equipment(table, column, descriptors.meter) {
-                descriptors.kinds.push(column);
-            }
-        }
-        descriptors.qualities.sort_unstable();
+
+        descriptors.add_grades_and_kinds(table, when);
         if table.is_series {
-            // Words for energy say nothing about a price: only a layout selects rows.
-            let is_selected = |column: &usize| {
-                table
-                    .cells(*column)
-                    .any(|text| table.options.registers.contains_key(text.trim()))
-            };
-            descriptors.register = descriptors.register.filter(is_selected);
-            descriptors.kinds.retain(is_selected);
-            descriptors.units.clear();
+            descriptors.keep_selected(table);
         }
         descriptors
     }
 
-    /// The lists of columns are sorted.
+    fn add_grades_and_kinds(&mut self, table: &Candidate<'_>, when: &BTreeSet<usize>) {
+        let is_free =
+            |column: &usize| !when.contains(column) && !self.has(*column) && table.role(*column).is_none();
+        let free: Vec<usize> = table.columns().filter(is_free).collect();
+        for column in free {
+            // Austrian reports grade each value L1 to L3, in a column without a heading.
+            let is_grade = |cell: &str| matches!(cell.trim(), "L1" | "L2" | "L3");
+            if !table.is_empty(column) && table.cells(column).all(is_grade) {
+                if matches!(table.names[column].as_str(), "" | "MM") {
+                    self.qualities.push(column);
+                }
+            } else if is_kind(table, column) && !names_equipment(table, column, self.meter) {
+                self.kinds.push(column);
+            }
+        }
+        self.qualities.sort_unstable();
+    }
+
+    /// Words for energy say nothing about a price: only a layout selects its rows.
+    fn keep_selected(&mut self, table: &Candidate<'_>) {
+        let is_selected = |column: &usize| {
+            table
+                .cells(*column)
+                .any(|text| table.options.registers.contains_key(text.trim()))
+        };
+        self.register = self.register.filter(is_selected);
+        self.kinds.retain(is_selected);
+        self.units.clear();
+    }
+
+    /// The column of units, if there is exactly one.
+    pub(super) fn only_unit(&self) -> Option<usize> {
+        match self.units[..] {
+            [column] => Some(column),
+            _ => None,
+        }
+    }
+
+    /// Whether a column is one of them. The lists of columns are sorted.
     pub(super) fn has(&self, column: usize) -> bool {
         [self.meter, self.register, self.step].contains(&Some(column))
             || [&self.kinds, &self.units, &self.qualities]
@@ -108,6 +128,7 @@ impl Descriptors {
 
 /// Which of these describing columns belongs to a column of values. A single one describes all. Both lists are sorted.
 pub(super) fn describing(columns: &[usize], value: usize, values: &[usize]) -> Option<usize> {
+    // Each stands before its values if the first does, and none follows the last values.
     let is_before = match columns {
         [] => return None,
         [only] => return Some(*only),
@@ -139,6 +160,7 @@ fn is_whose(table: &Candidate<'_>, column: usize, when: &BTreeSet<usize>) -> boo
     if when.contains(&column) || !table.headings[column].is_whose() {
         return false;
     }
+
     let head = &table.sample.rows[..table.sample.head];
     let time = |row| {
         when.iter()
@@ -147,41 +169,46 @@ fn is_whose(table: &Candidate<'_>, column: usize, when: &BTreeSet<usize>) -> boo
     };
     let times: BTreeSet<_> = head.iter().map(|row| time(row)).collect();
     let ids: BTreeSet<_> = head.iter().map(|row| row.get(column)).collect();
+
     // After an exchange, two meters never share a time. Numbers under this heading may be readings.
     let has_meter_ids = table.names[column].eq_ignore_ascii_case("meter") && !table.is_numeric(column);
     ids.len() == 1 || times.len() < head.len() || has_meter_ids
 }
 
 /// The column whose every cell says which way energy flowed, whatever its heading.
-fn register(table: &Candidate<'_>, when: &BTreeSet<usize>, meter: Option<usize>) -> Option<usize> {
-    let says = |cell: &str| {
+fn register_by_cells(table: &Candidate<'_>, when: &BTreeSet<usize>, meter: Option<usize>) -> Option<usize> {
+    let names_flow = |cell: &str| {
         table.options.registers.contains_key(&clean(cell)) || Heading::read(cell).flow().is_some()
     };
-    let found = (0..table.names.len()).find(|column| {
+    let found = table.columns().find(|column| {
         let heading = &table.headings[*column];
         !when.contains(column)
             && table.role(*column).is_none()
             && !heading.is_quality()
             && !heading.is_meter()
-            && table.cells(*column).next().is_some_and(says)
-            && table.texts(*column).into_iter().all(says)
+            && table.cells(*column).next().is_some_and(names_flow)
+            && table.texts(*column).into_iter().all(names_flow)
             && !names_equipment(table, *column, meter)
     })?;
+
     // One text in all rows says nothing where headings say it.
-    let flows = (0..table.names.len())
+    let flows = table
+        .columns()
         .filter(|column| table.headings[*column].flow().is_some() && table.is_numeric(*column));
     (table.texts(found).len() > 1 || flows.count() < 2).then_some(found)
 }
 
 /// Whether a column of short texts names another medium in some rows, or a direction.
 fn is_kind(table: &Candidate<'_>, column: usize) -> bool {
-    if table.is_numeric(column) || table.cells(column).count() * 10 < table.sample.rows.len() * 9 {
+    let is_nearly_full = || table.cells(column).count() * 10 >= table.sample.rows.len() * 9;
+    if table.is_numeric(column) || !is_nearly_full() {
         return false;
     }
     let texts = table.texts(column);
-    if texts.len() > 24 {
+    if texts.len() > MAX_KINDS {
         return table.is_series;
     }
+
     let kinds: Vec<Heading> = texts.iter().map(|text| Heading::read(text)).collect();
     let is_named = table.headings[column].is_kind();
     let is_other = |kind: &Heading| {
@@ -191,14 +218,13 @@ fn is_kind(table: &Candidate<'_>, column: usize) -> bool {
             kind.is_other_medium() && kind.word_count() <= 2
         }
     };
+    let has_other = kinds.iter().any(is_other) && (is_named || kinds.len() > 1 || kinds[0].word_count() == 1);
+
     let is_telling = |kind: &Heading| kind.has_direction_word() || kind.is_electricity() || kind.is_derived();
     let has_direction =
         kinds.iter().any(Heading::has_direction_word) && (is_named || kinds.iter().all(is_telling));
-    kinds.iter().any(is_other) && (is_named || kinds.len() > 1 || kinds[0].word_count() == 1)
-        || kinds.len() > 1 && has_direction
-        || texts
-            .iter()
-            .any(|text| table.options.registers.contains_key(*text))
+    let is_listed = |text: &&str| table.options.registers.contains_key(*text);
+    has_other || kinds.len() > 1 && has_direction || texts.iter().any(is_listed)
 }
 
 /// Whether a column says what each customer owns, as `Solar battery` does, and not what a row measures.
@@ -212,18 +238,22 @@ fn names_equipment(table: &Candidate<'_>, column: usize, meter: Option<usize>) -
                 .any(|stem| text.to_lowercase().contains(stem));
         kind.is_battery() && kind.flow().is_some() && !is_flow
     };
-    let is_medium = |text: &&str| Heading::read(text).is_other_medium();
-    let mut of_meter = BTreeMap::new();
-    let is_constant = |row: &Vec<String>| {
-        let id = meter.and_then(|meter| row.get(meter)).cloned();
-        let text = row.get(column).cloned();
-        *of_meter.entry(id).or_insert_with(|| text.clone()) == text
+    let is_measured = |text: &&str| {
+        let kind = Heading::read(text);
+        kind.is_other_medium() || table.options.registers.contains_key(*text) || kind.has_direction_word()
     };
-    texts.iter().any(is_equipment)
-        && !texts.iter().any(|text| {
-            is_medium(text)
-                || table.options.registers.contains_key(*text)
-                || Heading::read(text).has_direction_word()
-        })
-        && table.sample.rows.iter().all(is_constant)
+    if !texts.iter().any(is_equipment) || texts.iter().any(is_measured) {
+        return false;
+    }
+
+    // A customer's equipment is the same in all rows.
+    let mut by_meter = BTreeMap::new();
+    for row in &table.sample.rows {
+        let id = meter.and_then(|meter| row.get(meter));
+        let text = row.get(column);
+        if *by_meter.entry(id).or_insert(text) != text {
+            return false;
+        }
+    }
+    true
 }

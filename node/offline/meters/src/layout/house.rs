@@ -1,32 +1,58 @@
 //! Selects one consistent pair of a meter's columns, consumption and production or import and export, to avoid double counting.
+//! The manual explains the choice under "A house with a battery".
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::Notes;
 use super::candidate::Candidate;
-use super::containment::{Containment, Relation};
-use super::series::Series;
+use super::containment::Relation;
+use super::series::{Series, by_meter};
 use super::unknown_columns::exceeds;
-use crate::base::decision::{Assumption, Reason};
+use crate::base::advice::Advice;
+use crate::base::decision::{Assumption, Point, Reason};
+use crate::base::error::Error;
 use crate::base::number::is_number;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
-use crate::heading::quantity::Quantity;
+use crate::heading::quantity::Quantity::{self, Exported, Imported, Made, Used};
 
 /// What was taken where a table has more than one such pair.
 const HOUSE: &str = "the house's consumption and production";
 const GRID: &str = "import from the grid and export";
 
-/// The columns to read.
+/// A column that rises this often and seldom falls may be a counter.
+const MIN_COUNTER_RISES: usize = 8;
+/// A number in a heading is a year only if it is this near to the table's, since flats may be numbered like
+/// years.
+const MAX_YEARS_APART: u16 = 5;
+
+/// Why only the user can decide about a column.
+#[derive(Clone, Copy)]
+pub(super) struct Doubt {
+    pub(super) column: usize,
+    why: &'static str,
+}
+
+impl Doubt {
+    pub(super) fn new(one: &Series, why: &'static str) -> Self {
+        let column = one.column;
+        Self { column, why }
+    }
+
+    pub(super) fn ask(self, table: &Candidate<'_>, point: Point, advice: Advice) -> Error {
+        table.ask(point, format!("{} {}", table.name(self.column), self.why), advice)
+    }
+}
+
+/// What [`choose`] found, apart from the columns to read.
 #[derive(Default)]
 pub(super) struct Choice {
-    pub(super) series: Vec<Series>,
     /// Columns of energy that say no direction, beside columns that say both.
     pub(super) others: Vec<Series>,
     /// Which of several pairs was taken; empty if there is one.
     pub(super) pair: &'static str,
-    /// The first column in doubt, and why.
-    pub(super) doubt: Option<(usize, &'static str)>,
+    /// The first doubt.
+    pub(super) doubt: Option<Doubt>,
     /// The meters whose columns only the user can choose.
     pub(super) open: BTreeSet<Option<String>>,
 }
@@ -34,52 +60,49 @@ pub(super) struct Choice {
 /// Leaves one consistent pair of each meter's columns, or records a doubt. `meter` is the column that names meters.
 pub(super) fn choose(
     table: &Candidate<'_>,
-    series: Vec<Series>,
+    series: &mut Vec<Series>,
     meter: Option<usize>,
     notes: &mut Notes,
 ) -> Choice {
-    let mut meters = BTreeMap::<Option<String>, Vec<Series>>::new();
-    for one in series {
-        meters.entry(one.meter.clone()).or_default().push(one);
-    }
     let mut choice = Choice::default();
-    for (id, all) in meters {
-        let mut doubts = Vec::new();
-        let (chosen, pair) = consistent(table, &all, notes, &mut doubts);
-        let mut is_open = chosen.is_none();
-        let mut chosen = chosen.unwrap_or_default();
+    for (id, all) in by_meter(std::mem::take(series)) {
+        let mut doubt = None;
+        let mut chosen = Vec::new();
+        match consistent(table, &all, &mut choice.pair, notes) {
+            Ok(columns) => chosen = columns,
+            Err(found) => doubt = Some(found),
+        }
+
+        // Then the columns whose headings name no quantity.
         let has_both_ways = has_both_ways(&all);
-        let known = chosen.clone();
+        let named = chosen.len();
         for one in all.iter().filter(|one| one.quantity.is_none()) {
+            let is_its_power = |other: &Series| other.is_power() && other.flow == one.flow.or(other.flow);
             if has_both_ways {
                 choice.others.push(one.clone());
-            } else if known
-                .iter()
-                .any(|other| other.is_power() && other.flow == one.flow.or(other.flow))
-                && rises(table, one)
-            {
-                doubts.push((one.column, "may count the same energy as a column of power"));
-                is_open = true;
+            } else if chosen[..named].iter().any(is_its_power) && rises(table, one) {
+                doubt.get_or_insert(Doubt::new(one, "may count the same energy as a column of power"));
             } else if one.flow.is_none() && (all.len() > 1 || is_unclear(table, one, meter)) {
-                doubts.push((one.column, "could be drawn or fed in"));
-                is_open = true;
+                doubt.get_or_insert(Doubt::new(one, "could be drawn or fed in"));
             } else {
                 chosen.push(one.clone());
             }
         }
-        choice.doubt = choice.doubt.or(doubts.first().copied());
-        choice.open.extend(is_open.then_some(id));
-        choice.series.append(&mut chosen);
-        choice.pair = if pair.is_empty() { choice.pair } else { pair };
+
+        if doubt.is_some() {
+            choice.doubt = choice.doubt.or(doubt);
+            choice.open.insert(id);
+        }
+        series.append(&mut chosen);
     }
-    choice.series.sort_by_key(|one| one.column);
+    series.sort_by_key(|one| one.column);
     choice
 }
 
 /// Whether a column of energy rises like a counter, or like one that restarts each day.
 fn rises(table: &Candidate<'_>, one: &Series) -> bool {
-    let trend = table.trend(one.column, |_| true);
-    !one.is_power() && trend.rises >= 8 && !trend.is_erratic()
+    let trend = table.trend(one.column);
+    !one.is_power() && trend.rises >= MIN_COUNTER_RISES && !trend.is_erratic()
 }
 
 fn has_both_ways(all: &[Series]) -> bool {
@@ -87,97 +110,91 @@ fn has_both_ways(all: &[Series]) -> bool {
     flows.next().is_some_and(|first| flows.any(|flow| flow != first))
 }
 
-/// The columns with a quantity that count each energy once. `None` if the file does not show which they are.
+/// Of one meter's columns with a quantity, those that count each energy once. Sets `taken_pair` if there was
+/// a choice between pairs.
 fn consistent(
     table: &Candidate<'_>,
     all: &[Series],
+    taken_pair: &mut &'static str,
     notes: &mut Notes,
-    doubts: &mut Vec<(usize, &'static str)>,
-) -> (Option<Vec<Series>>, &'static str) {
-    use Quantity::{Exported, Imported, Made, Used};
+) -> Result<Vec<Series>, Doubt> {
     let has = |quantity| all.iter().any(|one| one.quantity == Some(quantity));
     let overlap = has(Used) && has(Imported) || has(Made) && has(Exported);
     // An inverter without a meter writes 0 for the grid.
     let is_metered =
         |one: &Series| matches!(one.quantity, Some(Imported | Exported)) && !table.is_zero(one.column);
     let takes_grid = table.given.prefers_grid && has(Imported) && has(Exported) && all.iter().any(is_metered);
-    let (wanted, pair) = if !overlap {
-        (vec![Used, Made, Imported, Exported], "")
+    let (wanted, pair): (&[Quantity], _) = if !overlap {
+        (&[Used, Made, Imported, Exported], "")
     } else if has(Used) && has(Made) && !takes_grid {
-        (vec![Used, Made], HOUSE)
+        (&[Used, Made], HOUSE)
     } else if has(Imported) && has(Exported) {
-        (vec![Imported, Exported], GRID)
+        (&[Imported, Exported], GRID)
     } else {
-        doubts.push((all[0].column, "is one of several quantities that overlap"));
-        return (None, "");
+        return Err(Doubt::new(&all[0], "is one of several quantities that overlap"));
     };
-    let mut chosen = Vec::new();
-    for quantity in [Used, Made, Imported, Exported] {
-        let same: Vec<Series> = all
-            .iter()
-            .filter(|one| one.quantity == Some(quantity))
-            .cloned()
-            .collect();
-        if wanted.contains(&quantity) {
-            let Some(columns) = once(table, same, notes, doubts) else {
-                return (None, pair);
-            };
-            chosen.extend(columns);
-        }
+    if overlap {
+        *taken_pair = pair;
     }
+
+    let mut chosen = Vec::new();
+    for quantity in wanted {
+        let same = all.iter().filter(|one| one.quantity == Some(*quantity));
+        chosen.extend(once(table, same.cloned().collect(), notes)?);
+    }
+
     // What a house uses of its own production is in neither its import nor its feed-in.
     if !overlap && has(Imported) && table.known.is_none() {
-        for one in chosen
-            .iter()
-            .filter(|one| one.quantity == Some(Made) && !one.is_flow_stated)
-        {
-            let what = format!("all of {} is fed into the grid", table.name(one.column));
-            notes.decide(Assumption::guess(table.point([one.column]), what));
+        for one in &chosen {
+            if one.quantity == Some(Made) && !one.is_flow_stated {
+                let what = format!("all of {} is fed into the grid", table.name(one.column));
+                notes.decide(Assumption::guess(table.point([one.column]), what));
+            }
         }
     }
-    for one in all
-        .iter()
-        .filter(|one| one.quantity.is_some_and(|quantity| !wanted.contains(&quantity)))
-    {
-        let taken: Vec<&Series> = chosen.iter().filter(|other| other.flow == one.flow).collect();
-        // Only all of the consumption contains the import, and only all of the production the export.
-        let is_known = pair == GRID
-            || table.known.is_some()
-            || taken
-                .iter()
-                .all(|other| table.headings[other.column].is_whole_quantity());
-        let is_comparable = taken.iter().all(|other| other.is_power() == one.is_power())
-            && !table.headings.iter().any(Heading::is_battery)
-            && !rises(table, one);
-        // A battery that the file omits may raise the import above the consumption, but rarely the export above the production.
-        let is_known = is_known
-            && !(is_comparable
-                && one.quantity == Some(Exported)
-                && table.known.is_none()
-                && exceeds(table, one, &Vec::from_iter(taken.iter().copied().cloned())));
-        if !is_known && is_comparable {
-            notes.checks.push(Containment::new(
-                table,
-                &[one],
-                Relation::WithinIfComplete,
-                &taken,
-            ));
+
+    for one in all {
+        if one.quantity.is_some_and(|quantity| !wanted.contains(&quantity)) {
+            omit_overlapping(table, one, &chosen, pair, notes);
         }
-        notes.omit(
-            table,
-            one.column,
-            Reason::Known.only_if(is_known),
-            format!("overlaps {pair}"),
-        );
     }
+
+    // Without a battery, consumption less production equals import less export.
     if pair == HOUSE && has(Imported) && has(Exported) {
         let grid = [Imported, Exported]
             .map(|quantity| whole(table, all, quantity))
             .concat();
-        let check = Containment::new(table, &grid, Relation::Balance, &Vec::from_iter(&chosen));
-        notes.checks.push(check);
+        notes.check(table, &grid, Relation::Balance, &Vec::from_iter(&chosen));
     }
-    (Some(chosen), pair)
+    Ok(chosen)
+}
+
+/// Leaves out a column of the pair that is not taken. If that is a guess, the rows must confirm it.
+fn omit_overlapping(table: &Candidate<'_>, one: &Series, chosen: &[Series], pair: &str, notes: &mut Notes) {
+    let taken: Vec<&Series> = chosen.iter().filter(|other| other.flow == one.flow).collect();
+    let is_comparable = taken.iter().all(|other| other.is_power() == one.is_power())
+        && !table.headings.iter().any(Heading::is_battery)
+        && !rises(table, one);
+
+    // Only all of the consumption contains the import, and only all of the production the export.
+    let is_named_so = pair == GRID
+        || taken
+            .iter()
+            .all(|other| table.headings[other.column].is_whole_quantity());
+    // A battery that the file omits may raise the import above the consumption, but rarely the export above
+    // the production.
+    let is_contradicted = || {
+        is_comparable
+            && one.quantity == Some(Exported)
+            && exceeds(table, one, &Vec::from_iter(taken.iter().copied().cloned()))
+    };
+    let is_known = table.known.is_some() || is_named_so && !is_contradicted();
+
+    if !is_known && is_comparable {
+        notes.check(table, &[one], Relation::WithinIfComplete, &taken);
+    }
+    let basis = Reason::Known.only_if(is_known);
+    notes.omit(table, one.column, basis, format!("overlaps {pair}"));
 }
 
 /// The columns that most likely add up to a quantity that is not taken: its total, or else the first with its tariffs.
@@ -197,69 +214,59 @@ fn whole<'a>(table: &Candidate<'_>, all: &'a [Series], quantity: Quantity) -> Ve
     same
 }
 
-/// Of columns with the same quantity those that add up to it: its total, or its tariffs. `None` if the file does not show which.
-fn once(
-    table: &Candidate<'_>,
-    same: Vec<Series>,
-    notes: &mut Notes,
-    doubts: &mut Vec<(usize, &'static str)>,
-) -> Option<Vec<Series>> {
+/// Of columns with the same quantity, those that add up to it: its total, or its tariffs.
+fn once(table: &Candidate<'_>, same: Vec<Series>, notes: &mut Notes) -> Result<Vec<Series>, Doubt> {
     let heading = |one: &Series| &table.headings[one.column];
     let totals: Vec<&Series> = same.iter().filter(|one| heading(one).is_total()).collect();
     if let [total] = totals[..] {
-        for part in same.iter().filter(|one| one.column != total.column) {
-            notes.omit(
-                table,
-                part.column,
-                Reason::Known.only_if(heading(part).is_part()),
-                format!("counted in {}", table.name(total.column)),
-            );
-        }
-        let is_comparable = |one: &&Series| {
-            one.column != total.column && one.is_power() == total.is_power() && !heading(one).is_counter()
-        };
-        let (tariffs, others): (Vec<_>, Vec<_>) = same
-            .iter()
-            .filter(is_comparable)
-            .partition(|one| heading(one).is_tariff());
-        // Tariffs add up. Other parts may overlap.
-        for parts in others
-            .chunks(1)
-            .chain([&tariffs[..]])
-            .filter(|parts| !parts.is_empty())
-        {
-            notes
-                .checks
-                .push(Containment::new(table, parts, Relation::Within, &[total]));
-        }
-        return Some(vec![total.clone()]);
+        omit_parts(table, &same, total, notes);
+        return Ok(vec![total.clone()]);
     }
     let Some(first) = same.first() else {
-        return Some(same);
+        return Ok(same);
     };
-    let has_plain_and_parts =
-        same.iter().filter(|one| heading(one).is_part()).count() + 1 == same.len() && same.len() > 2;
 
-    if !has_plain_and_parts
-        && !are_of_different_periods(table, &same)
-        && same
+    // `Bezug` beside `Bezug HT` and `Bezug NT` may be their total.
+    let parts = same.iter().filter(|one| heading(one).is_part()).count();
+    let has_plain_and_parts = parts + 1 == same.len() && same.len() > 2;
+    if has_plain_and_parts
+        || are_of_different_periods(table, &same)
+        || same
             .iter()
-            .all(|one| heading(one).subject() == heading(first).subject())
+            .any(|one| heading(one).subject() != heading(first).subject())
     {
-        return Some(same);
+        let why = "is one of several columns that may count the same energy";
+        return Err(Doubt::new(first, why));
     }
-    doubts.push((
-        first.column,
-        "is one of several columns that may count the same energy",
-    ));
-    None
+    Ok(same)
+}
+
+/// Leaves out the other columns of the `same` quantity, and has the rows confirm that `total` contains them.
+fn omit_parts(table: &Candidate<'_>, same: &[Series], total: &Series, notes: &mut Notes) {
+    let heading = |one: &Series| &table.headings[one.column];
+    let parts = || same.iter().filter(|one| one.column != total.column);
+    for part in parts() {
+        let why = format!("counted in {}", table.name(total.column));
+        let basis = Reason::Known.only_if(heading(part).is_part());
+        notes.omit(table, part.column, basis, why);
+    }
+
+    // Tariffs add up, so they are checked together. Other parts may overlap.
+    let comparable = parts().filter(|one| one.is_power() == total.is_power() && !heading(one).is_counter());
+    let (tariffs, others): (Vec<_>, Vec<_>) = comparable.partition(|one| heading(one).is_tariff());
+    for other in others {
+        notes.check(table, &[other], Relation::Within, &[total]);
+    }
+    if !tariffs.is_empty() {
+        notes.check(table, &tariffs, Relation::Within, &[total]);
+    }
 }
 
 /// Whether they are like this year beside last year, or `15min` beside `24h`.
 fn are_of_different_periods(table: &Candidate<'_>, same: &[Series]) -> bool {
     let period = |one: &Series| table.headings[one.column].period();
     let mut periods = same.iter().filter_map(period);
-    // Flats may be numbered like years, so the numbers must be near the table's year.
+
     let mut cells = table
         .sample
         .rows
@@ -273,8 +280,9 @@ fn are_of_different_periods(table: &Candidate<'_>, same: &[Series]) -> bool {
             .parse::<i16>()
             .ok()
             .zip(year)
-            .is_some_and(|(own, year)| own.abs_diff(year) <= 5)
+            .is_some_and(|(own, year)| own.abs_diff(year) <= MAX_YEARS_APART)
     };
+
     same.iter().any(|one| period(one) != period(&same[0]))
         && (periods
             .clone()
@@ -286,14 +294,16 @@ fn are_of_different_periods(table: &Candidate<'_>, same: &[Series]) -> bool {
 /// drew, and numbers of both signs say which way themselves.
 fn is_unclear(table: &Candidate<'_>, one: &Series, meter: Option<usize>) -> bool {
     let heading = &table.headings[one.column];
-    // `sensor.energy_export`
-    let says = |cell: &str| {
+    // A meter's name may give the direction, as `sensor.energy_export` does.
+    let explains_itself = |cell: &str| {
         let name = Heading::read(cell);
         name.flow().is_some() || name.is_derived() || table.options.registers.contains_key(cell)
     };
-    let is_named =
-        |column: usize| table.headings[column].is_meter() && table.texts(column).into_iter().all(says);
+    let is_named = |column: usize| {
+        table.headings[column].is_meter() && table.texts(column).into_iter().all(explains_itself)
+    };
     let is_negative = |cell: &str| cell.trim().starts_with('-') && is_number(cell);
+
     !heading.is_amount()
         && !heading.subject().is_empty()
         && !table.headings.iter().any(|heading| heading.is("interval"))

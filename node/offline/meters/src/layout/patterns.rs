@@ -1,4 +1,4 @@
-//! Assigns meters to the columns that the user's layout lists by a pattern.
+//! Assigns meters to the columns that the user's layout lists by a pattern (manual, "Columns in a layout").
 
 use std::collections::BTreeMap;
 
@@ -36,10 +36,12 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
     let mut names = table
         .names
         .iter()
-        .filter_map(|heading| Some(split(table, heading)?.0));
+        .filter_map(|heading| split(table, heading))
+        .map(|(name, _)| name);
     if !series.iter().any(is_open) || names.next().is_none_or(|first| names.all(|name| name == first)) {
         return;
     }
+
     for one in series.iter_mut().filter(|one| is_open(one)) {
         if let Some((name, rest)) = split(table, &table.names[one.column]) {
             one.meter = Some(name.to_owned());
@@ -65,6 +67,7 @@ pub(super) fn note_sums(table: &Candidate<'_>, series: &[Series], notes: &mut No
             sums.entry(key).or_default().push(one.column);
         }
     }
+
     for columns in sums.values() {
         if let [first, second, ..] = columns[..] {
             notes.decide(Assumption::inferred(

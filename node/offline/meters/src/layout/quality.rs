@@ -12,6 +12,11 @@ use crate::heading::exclusions::Exclusion;
 use crate::heading::{Heading, flag};
 use crate::options::Column;
 
+/// A longer text is no abbreviation of a flag.
+const MAX_ABBREVIATION_BYTES: usize = 5;
+/// A question or a note lists this many flags of each meaning.
+const MAX_LISTED_FLAGS: usize = 12;
+
 /// How a column marks estimates.
 #[derive(Clone, Debug)]
 pub(crate) enum Flags {
@@ -28,13 +33,13 @@ pub(crate) enum Flags {
 impl Flags {
     fn of(table: &Candidate<'_>, column: usize) -> Self {
         let heading = &table.headings[column];
-        let is_estimated = heading.is("estimated")
-            || heading.is("estimate")
-            || heading.is("isestimated")
-            || flag::mentions(&table.names[column]).0 && !heading.is("e") && !heading.is_part();
-        let is_measured = ["actual", "measured", "isactual", "ismeasured", "real", "gemessen"]
-            .iter()
-            .any(|word| heading.is(word));
+        let (mentions_estimates, _) = flag::mentions(&table.names[column]);
+        let is_estimated = table.has_word(column, &["estimated", "estimate", "isestimated"])
+            || mentions_estimates && !heading.is("e") && !heading.is_part();
+        let is_measured = table.has_word(
+            column,
+            &["actual", "measured", "isactual", "ismeasured", "real", "gemessen"],
+        );
         match table.role(column) {
             Some(Column::Quality { estimated }) => Self::Listed(estimated.clone()),
             _ if is_estimated != is_measured => Self::Boolean(is_estimated),
@@ -64,7 +69,7 @@ impl Flags {
             Self::OrPlaceholder(flags) => flags.is_estimate(text),
             Self::Words => flag::is_estimate(text),
             Self::Boolean(marks) => flag::boolean(text)
-                .map(|is| is == *marks)
+                .map(|answer| answer == *marks)
                 .or_else(|| flag::is_estimate(text)),
             Self::Listed(flags) => Some(flags.iter().any(|flag| flag == text.trim())),
         }
@@ -97,171 +102,181 @@ fn is_grading(heading: &Heading) -> bool {
     ]) || has(&["read", "reading"]) && has(&["type", "flag"])
 }
 
+/// Whether a heading announces flags, or asks whether the values are estimated or measured.
+fn is_named_for_flags(table: &Candidate<'_>, column: usize) -> bool {
+    is_grading(&table.headings[column]) || matches!(Flags::of(table, column), Flags::Boolean(_))
+}
+
+/// A column's texts, each with whether it marks an estimate, if that is known.
+fn meanings<'a>(table: &'a Candidate<'_>, column: usize) -> impl Iterator<Item = (&'a str, Option<bool>)> {
+    let flags = Flags::of(table, column);
+    table
+        .texts(column)
+        .into_iter()
+        .map(move |text| (text, flags.is_estimate(text)))
+}
+
+/// Whether nothing rules flags out. Numbers do, except for single digits under a fitting heading.
+fn may_have_flags(table: &Candidate<'_>, column: usize) -> bool {
+    let heading = &table.headings[column];
+    if table.role(column).is_some() || heading.is_time_zone() || heading.foreign == Some(Exclusion::Price) {
+        return false;
+    }
+
+    let is_amount = |cell: &str| {
+        cell.trim_start()
+            .trim_start_matches(['$', '£', '€', ' '])
+            .starts_with(|c: char| c.is_ascii_digit() || c == '-')
+    };
+    let has_codes = || {
+        !heading.may_be_energy()
+            && is_named_for_flags(table, column)
+            && table.cells(column).all(|cell| cell.trim().len() == 1)
+    };
+    !table.cells(column).next().is_some_and(is_amount) || has_codes()
+}
+
+/// Whether a column's texts show that they are flags.
+fn has_flags(table: &Candidate<'_>, column: usize) -> bool {
+    let all: Vec<_> = meanings(table, column).collect();
+    let has = |meaning| all.iter().any(|(_, own)| *own == meaning);
+    let has_estimates = has(Some(true));
+    let has_measured = has(Some(false));
+    let are_all_known = !has(None);
+
+    let is_named = is_named_for_flags(table, column);
+    let is_spelled_out = all
+        .iter()
+        .any(|(text, meaning)| meaning.is_some() && flag::is_spelled_out(text));
+    if is_named || is_spelled_out {
+        let has_ungraded = has_measured && raw_cells(table, column).any(flag::is_placeholder);
+        let may_change = !table.sample.is_complete && are_all_known;
+        return has_estimates || is_named && all.len() > 1 || has_ungraded || may_change;
+    }
+
+    // Bare abbreviations need more evidence. `E` and `W` are German flags, but also east and west.
+    let may_be_compass = all.iter().any(|(text, _)| text.eq_ignore_ascii_case("w"))
+        && !table.has_word(column, &["flag", "kennzeichen", "wertart"]);
+    let are_abbreviations = all
+        .iter()
+        .all(|(text, _)| text.len() <= MAX_ABBREVIATION_BYTES && !text.starts_with('L'));
+    has_estimates && has_measured && are_all_known && are_abbreviations && !may_be_compass
+}
+
 /// Adds the columns whose cells show that they are flags.
 pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut Descriptors) {
-    let meanings = |column: usize| {
-        let flags = Flags::of(table, column);
-        table
-            .texts(column)
-            .into_iter()
-            .map(move |text| (text, flags.is_estimate(text)))
-    };
-    let has_estimates = |column: &usize| meanings(*column).any(|(_, meaning)| meaning == Some(true));
     let times = when.columns();
     let is_free = |column: &usize| {
-        let heading = &table.headings[*column];
-        let is_code = || {
-            !heading.may_be_energy()
-                && (is_grading(heading) || matches!(Flags::of(table, *column), Flags::Boolean(_)))
-                && table.cells(*column).all(|cell| cell.trim().len() == 1)
-        };
-        let is_amount = |cell: &str| {
-            cell.trim_start()
-                .trim_start_matches(['$', '£', '€', ' '])
-                .starts_with(|c: char| c.is_ascii_digit() || c == '-')
-        };
-        table.role(*column).is_none()
-            && !times.contains(column)
-            && !descriptors.has(*column)
-            && !heading.is_time_zone()
-            && heading.foreign != Some(Exclusion::Price)
-            && (!table.cells(*column).next().is_some_and(is_amount) || is_code())
+        !times.contains(column) && !descriptors.has(*column) && may_have_flags(table, *column)
     };
-    let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
-    let is_flags = |column: &usize| {
-        let all: Vec<_> = meanings(*column).collect();
-        let is_named =
-            is_grading(&table.headings[*column]) || matches!(Flags::of(table, *column), Flags::Boolean(_));
-        let has = |meaning| all.iter().any(|(_, own)| *own == meaning);
-        let is_spelled_out = all
-            .iter()
-            .any(|(text, meaning)| meaning.is_some() && flag::is_spelled_out(text));
-        // `E` and `W` are German flags, but also east and west.
-        let may_be_compass = all.iter().any(|(text, _)| text.eq_ignore_ascii_case("w"))
-            && !["flag", "kennzeichen", "wertart"]
-                .iter()
-                .any(|word| table.headings[*column].is(word));
-        let has_ungraded = has(Some(false)) && raw_cells(table, *column).any(flag::is_placeholder);
-        let are_letters = has(Some(false))
-            && !may_be_compass
-            && !has(None)
-            && all
-                .iter()
-                .all(|(text, _)| text.len() <= 5 && !text.starts_with('L'));
-        let may_change = !table.sample.is_complete && !has(None) && (is_named || is_spelled_out);
-        has(Some(true)) && (is_named || is_spelled_out || are_letters)
-            || is_named && all.len() > 1
-            || has_ungraded && (is_named || is_spelled_out)
-            || may_change
-    };
+    let free: Vec<usize> = table.columns().filter(is_free).collect();
+
+    // A row for each day may have a flag for each of its values.
     if let TimeColumns::Day { times, .. } = when {
-        let is_known = |column: &usize| meanings(*column).any(|(_, meaning)| meaning.is_some());
-        let mut each: Vec<usize> = free
-            .iter()
-            .copied()
-            .filter(is_known)
-            .chain(descriptors.qualities.clone())
-            .collect();
-        each.sort_unstable();
-        if each.len() == times.columns.len() {
-            descriptors.day_flags = times.columns.keys().copied().zip(each.clone()).collect();
-            descriptors.qualities = each;
+        let is_known = |column: &usize| meanings(table, *column).any(|(_, meaning)| meaning.is_some());
+        let mut flags: Vec<usize> = free.iter().copied().filter(is_known).collect();
+        flags.extend(&descriptors.qualities);
+        flags.sort_unstable();
+        if flags.len() == times.columns.len() {
+            descriptors.day_flags = times.columns.keys().copied().zip(flags.clone()).collect();
+            descriptors.qualities = flags;
             return;
-        } else if each.len() > 2 {
+        } else if flags.len() > 2 {
             return;
         }
     }
+
     let named = &descriptors.qualities;
     if table.is_series || named.iter().any(|column| table.role(*column).is_some()) {
         return;
     }
-    let found: Vec<usize> = free.iter().copied().filter(is_flags).collect();
+
+    // Columns that are found by their cells replace named ones only if they alone mark estimates.
+    let mut found = free.clone();
+    found.retain(|column| has_flags(table, *column));
+    let has_estimates = |column: &usize| meanings(table, *column).any(|(_, meaning)| meaning == Some(true));
     if named.is_empty() || found.iter().any(has_estimates) && !named.iter().any(has_estimates) {
         // A flag that never changes keeps its place beside its own column of values.
-        let is_sibling = |column: &usize| {
+        let is_found_flag = |text: &str| found.iter().any(|other| table.texts(*other).contains(text));
+        let is_sibling = |column: usize| {
             !found.is_empty()
-                && meanings(*column).all(|(_, meaning)| meaning == Some(false))
-                && found.iter().any(|other| {
-                    table
-                        .cells(*column)
-                        .next()
-                        .is_some_and(|text| table.texts(*other).contains(text))
-                })
+                && meanings(table, column).all(|(_, meaning)| meaning == Some(false))
+                && table.cells(column).next().is_some_and(is_found_flag)
         };
-        descriptors.qualities = free
-            .iter()
-            .copied()
-            .filter(|column| found.contains(column) || is_sibling(column))
-            .collect();
+        descriptors.qualities = free;
+        descriptors
+            .qualities
+            .retain(|column| found.contains(column) || is_sibling(*column));
     }
 }
 
-/// How to read each of these columns. Unknown flags that vary are listed, or a question if the column is known to grade values.
+/// How to read each of these columns.
 pub(super) fn flags(
     table: &Candidate<'_>,
     columns: &[usize],
     notes: &mut Notes,
 ) -> Result<BTreeMap<usize, Flags>, Error> {
-    let all: BTreeMap<_, _> = columns
-        .iter()
-        .map(|column| {
-            (
-                *column,
-                Flags::of(table, *column).with_placeholders(table, *column),
-            )
-        })
-        .collect();
-    for (column, flags) in all.iter().filter(|_| !table.is_series) {
-        let texts = table.texts(*column);
-        let names_column = |text: &str| {
-            table
-                .names
-                .iter()
-                .any(|name| name.len() > 2 && text.contains(name))
-        };
-        let with = |meaning| {
-            let texts = texts
-                .iter()
-                .filter(|text| flags.is_estimate(text) == meaning && !names_column(text));
-            texts.take(12).map(|text| quoted(text)).collect::<Vec<_>>()
-        };
-        let unknown = with(None);
-        if unknown.is_empty()
-            || texts.len() == 1 && table.cells(*column).count() * 2 > table.sample.rows.len()
-        {
-            continue;
+    let read = |column: usize| (column, Flags::of(table, column).with_placeholders(table, column));
+    let all: BTreeMap<_, _> = columns.iter().copied().map(read).collect();
+    if !table.is_series {
+        for (column, flags) in &all {
+            review_unknown(table, *column, flags, notes)?;
         }
-        let name = table.name(*column);
-        if is_grading(&table.headings[*column])
-            && table.role(*column).is_none()
-            && table.saved.is_none()
-            && table.known.is_none()
-        {
-            let ungraded: BTreeSet<String> = raw_cells(table, *column)
-                .filter(|cell| flags.is_ungraded(cell))
-                .map(quoted)
-                .collect();
-            return Err(Error::ask(
-                Point::Flags(name.clone()),
-                format!(
-                    "line {}: {} in {name} could mark measured or estimated values",
-                    table.line,
-                    unknown.join(", ")
-                ),
-                Advice::layout(format!(
-                    "columns = {{ {} = {{ estimated = [{}] }} }} # remove the flags of measured values",
-                    quoted(&name),
-                    [with(Some(true)), Vec::from_iter(ungraded), unknown]
-                        .concat()
-                        .join(", ")
-                )),
-            ));
-        }
-        notes.skip(
-            Reason::Known,
-            format!("the flags {} in {name}", unknown.join(", ")),
-            "not understood; their values count as measured",
-        );
     }
     Ok(all)
+}
+
+/// Lists unknown flags that vary, or asks about them if the column is known to grade values.
+fn review_unknown(
+    table: &Candidate<'_>,
+    column: usize,
+    flags: &Flags,
+    notes: &mut Notes,
+) -> Result<(), Error> {
+    let texts = table.texts(column);
+    let names_column = |text: &str| {
+        table
+            .names
+            .iter()
+            .any(|name| name.len() > 2 && text.contains(name))
+    };
+    let quoted_with = |meaning| {
+        let texts = texts
+            .iter()
+            .filter(|text| flags.is_estimate(text) == meaning && !names_column(text));
+        texts
+            .take(MAX_LISTED_FLAGS)
+            .map(|text| quoted(text))
+            .collect::<Vec<_>>()
+    };
+    let unknown = quoted_with(None);
+    let is_constant = texts.len() == 1 && table.cells(column).count() * 2 > table.sample.rows.len();
+    if unknown.is_empty() || is_constant {
+        return Ok(());
+    }
+
+    let name = table.name(column);
+    let is_described = table.role(column).is_some() || table.saved.is_some() || table.known.is_some();
+    if is_described || !is_grading(&table.headings[column]) {
+        let what = format!("the flags {} in {name}", unknown.join(", "));
+        let why = "not understood; their values count as measured";
+        notes.skip(Reason::Known, what, why);
+        return Ok(());
+    }
+
+    let finding = format!(
+        "{} in {name} could mark measured or estimated values",
+        unknown.join(", ")
+    );
+    let ungraded: BTreeSet<String> = raw_cells(table, column)
+        .filter(|cell| flags.is_ungraded(cell))
+        .map(quoted)
+        .collect();
+    let estimated = [quoted_with(Some(true)), Vec::from_iter(ungraded), unknown].concat();
+    let advice = Advice::layout(format!(
+        "columns = {{ {} = {{ estimated = [{}] }} }} # remove the flags of measured values",
+        quoted(&name),
+        estimated.join(", ")
+    ));
+    Err(table.ask(Point::Flags(name), finding, advice))
 }

@@ -7,7 +7,7 @@ use crate::base::energy::{Flow, Unit};
 use crate::heading::Heading;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
-use crate::heading::rank::Rank;
+use crate::heading::rank::{Measure, Rank};
 use crate::options::RegisterKind;
 
 /// The cells of a row that say whose its values are, and of what.
@@ -26,6 +26,11 @@ impl RowType {
             .flatten()
             .chain(descriptors.kinds.iter().copied());
         columns.map(|column| row.get(column).map_or("", String::as_str))
+    }
+
+    /// Whether two rows are written with the same type.
+    pub(super) fn is_same(descriptors: &Descriptors, row: &[String], other: &[String]) -> bool {
+        Self::cells(descriptors, row).eq(Self::cells(descriptors, other))
     }
 
     pub(crate) fn of(descriptors: &Descriptors, row: &[String]) -> Self {
@@ -70,10 +75,20 @@ pub(crate) enum RowMeaning {
     Nothing { what: String, reason: Exclusion },
 }
 
+/// Which complete pairs of quantities a meter has.
+#[derive(Clone, Copy)]
+struct Pairs {
+    /// Consumption and production.
+    house: bool,
+    /// Import and export.
+    grid: bool,
+}
+
 /// What the registers of a table mean.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Registers {
-    said: BTreeMap<String, RegisterKind>,
+    /// The layout's `registers`.
+    listed: BTreeMap<String, RegisterKind>,
     /// The registers and kinds in the sample.
     texts: BTreeMap<String, Heading>,
     /// The quantities of each meter in the sample.
@@ -101,7 +116,7 @@ pub(crate) struct Registers {
 impl Registers {
     /// `sample` has the types of row that the table has, and `heading` is the direction that its columns name.
     pub(crate) fn new(
-        said: &BTreeMap<String, RegisterKind>,
+        listed: &BTreeMap<String, RegisterKind>,
         sample: &BTreeSet<RowType>,
         heading: Option<Flow>,
     ) -> Self {
@@ -110,6 +125,7 @@ impl Registers {
             .into_iter()
             .map(|text| (text.clone(), Heading::read(text)))
             .collect();
+
         let has = |flow| {
             texts
                 .values()
@@ -120,7 +136,7 @@ impl Registers {
             lists_media: texts
                 .values()
                 .any(|text| text.is_electricity() || is_medium(text)),
-            said: said.clone(),
+            listed: listed.clone(),
             has_default_flow: heading.is_some(),
             has_metered: texts
                 .values()
@@ -133,6 +149,7 @@ impl Registers {
             texts,
             ..Self::default()
         };
+
         let quantity = |row: &RowType| Some((row.meter.clone(), registers.quantity(row)?));
         registers.quantities = sample.iter().filter_map(quantity).collect();
         registers
@@ -146,7 +163,7 @@ impl Registers {
             Flow::FedIn
         };
         let ambiguous = self.texts.iter().filter(|(text, heading)| {
-            heading.is_ambiguous() && !heading.is_derived() && !self.said.contains_key(*text)
+            heading.is_ambiguous() && !heading.is_derived() && !self.listed.contains_key(*text)
         });
         ambiguous.map(move |(text, _)| (text.as_str(), flow))
     }
@@ -169,43 +186,49 @@ impl Registers {
     /// What a row's words say that it counts, unless the layout speaks of it.
     fn quantity(&self, row: &RowType) -> Option<Quantity> {
         let headings: Vec<Heading> = row.texts().map(|text| self.heading(text)).collect();
-        let is_out =
-            row.texts().any(|text| self.said.contains_key(text)) || headings.iter().any(Heading::is_derived);
-        let whole = headings
+        if row.texts().any(|text| self.listed.contains_key(text)) || headings.iter().any(Heading::is_derived)
+        {
+            return None;
+        }
+        let mut whole = headings
             .iter()
-            .filter(|heading| !is_out && heading.measure() == Default::default());
-        whole.filter_map(|heading| self.quantity_of(heading)).next()
+            .filter(|heading| heading.measure() == Measure::Whole);
+        whole.find_map(|heading| self.quantity_of(heading))
     }
 
     fn has(&self, row: &RowType, quantity: Quantity) -> bool {
         self.quantities.contains(&(row.meter.clone(), quantity))
     }
 
-    /// Whether the meter has both of the house's quantities, and whether it has both of the grid's.
-    fn pairs(&self, row: &RowType) -> (bool, bool) {
+    fn pairs(&self, row: &RowType) -> Pairs {
         let has = |quantity| self.has(row, quantity);
-        (
-            has(Quantity::Used) && has(Quantity::Made),
-            has(Quantity::Imported) && has(Quantity::Exported),
-        )
+        Pairs {
+            house: has(Quantity::Used) && has(Quantity::Made),
+            grid: has(Quantity::Imported) && has(Quantity::Exported),
+        }
     }
 
     /// Whether a row has one of these quantities, and its meter has all four.
     pub(super) fn is_one_of_four(&self, row: &RowType, pair: [Quantity; 2]) -> bool {
-        self.pairs(row) == (true, true) && self.quantity(row).is_some_and(|own| pair.contains(&own))
+        let pairs = self.pairs(row);
+        pairs.house && pairs.grid && self.quantity(row).is_some_and(|own| pair.contains(&own))
     }
 
     /// The names of a house's rows, if this one is of its battery or the grid, and the meter lacks the grid's pair.
     pub(crate) fn put_in_doubt_by(&self, row: &RowType) -> Vec<String> {
-        let (has_house, has_grid) = self.pairs(row);
+        let pairs = self.pairs(row);
         let is_witness = match self.counts(row) {
             Ok(RowMeaning::Nothing {
                 what,
                 reason: Exclusion::Battery,
-            }) => has_house || self.heading(&what).is_stored_energy(),
-            _ => has_house && matches!(self.quantity(row), Some(Quantity::Imported | Quantity::Exported)),
+            }) => pairs.house || self.heading(&what).is_stored_energy(),
+            _ => pairs.house && matches!(self.quantity(row), Some(Quantity::Imported | Quantity::Exported)),
         };
-        let others = self.choices.get(&row.meter).filter(|_| is_witness && !has_grid);
+        if !is_witness || pairs.grid {
+            return Vec::new();
+        }
+
+        let others = self.choices.get(&row.meter);
         let is_of_house =
             |other: &&RowType| matches!(self.quantity(other), Some(Quantity::Used | Quantity::Made));
         others
@@ -231,7 +254,8 @@ impl Registers {
             Some(Quantity::Exported) => Quantity::Made,
             _ => return false,
         };
-        self.has(row, whole) && self.pairs(row) == (false, false)
+        let pairs = self.pairs(row);
+        self.has(row, whole) && !pairs.house && !pairs.grid
     }
 
     /// What a type of row counts. The error is the text in doubt: an unknown kind beside kinds of other media, hot water that may be
@@ -243,48 +267,52 @@ impl Registers {
                 reason,
             })
         };
-        let said = |text: &String| self.said.get(text).copied();
-        if let Some(text) = row
-            .texts()
-            .chain([&row.meter])
-            .find(|text| said(text) == Some(RegisterKind::Ignore))
-        {
-            return nothing(text, Exclusion::Ignored);
-        }
-        let stated = row.texts().chain([&row.meter]).filter_map(said).last();
-        let stated = stated.map(|says| {
-            if says == RegisterKind::Drawn {
-                Flow::Drawn
-            } else {
-                Flow::FedIn
+
+        // The layout's keys match a row's register, its kinds or its meter. `ignore` wins, and else the last.
+        let mut stated = None;
+        for text in row.texts().chain([&row.meter]) {
+            match self.listed.get(text) {
+                Some(RegisterKind::Ignore) => return nothing(text, Exclusion::Ignored),
+                Some(RegisterKind::Drawn) => stated = Some(Flow::Drawn),
+                Some(RegisterKind::FedIn) => stated = Some(Flow::FedIn),
+                None => {}
             }
-        });
+        }
+
         let headings: Vec<(&String, Heading)> = row.texts().map(|text| (text, self.heading(text))).collect();
-        for (text, heading) in headings.iter().filter(|(text, _)| said(text).is_none()) {
+        for (text, heading) in headings
+            .iter()
+            .filter(|(text, _)| !self.listed.contains_key(*text))
+        {
             if heading.may_be_heater() && !self.lists_media && stated.is_none() {
                 return Err((*text).clone());
             }
-            let of_register = heading.foreign.filter(|_| **text == row.register);
-            if let Some(reason) = of_register.or(heading.other_kind()) {
+            if **text == row.register
+                && let Some(reason) = heading.foreign
+            {
+                return nothing(text, reason);
+            }
+            if let Some(reason) = heading.other_kind() {
                 return nothing(text, reason);
             }
             if self.has_metered && heading.is_planned() && heading.flow().is_some() {
                 return nothing(text, Exclusion::NotMetered);
             }
         }
+
         if stated.is_none() && (self.gas.contains(row) || Heading::read(&row.meter).is_other_medium()) {
-            return nothing(
-                if row.meter.is_empty() {
-                    &row.register
-                } else {
-                    &row.meter
-                },
-                Exclusion::OtherMedium,
-            );
+            let name = if row.meter.is_empty() {
+                &row.register
+            } else {
+                &row.meter
+            };
+            return nothing(name, Exclusion::OtherMedium);
         }
         if self.takes_grid && self.is_one_of_four(row, [Quantity::Used, Quantity::Made]) {
             return nothing(&row.name(), Exclusion::BehindMeter);
         }
+
+        // Beside rows of gas or water, a kind must show that it is electricity.
         let is_electric = |heading: &Heading| {
             heading.is_electricity() || heading.is_energy() || heading.has_direction_word()
         };
@@ -297,7 +325,22 @@ impl Registers {
         {
             return Err((*kind).clone());
         }
-        // A kind like `PV` may describe the customer.
+        self.energy(row, &headings, stated)
+    }
+
+    pub(super) fn is_energy(&self, row: &RowType) -> bool {
+        matches!(self.counts(row), Ok(RowMeaning::Energy { .. }))
+    }
+
+    /// The direction, label and rank of a row of electricity. `stated` is the direction that the layout gives
+    /// it.
+    fn energy(
+        &self,
+        row: &RowType,
+        headings: &[(&String, Heading)],
+        stated: Option<Flow>,
+    ) -> Result<RowMeaning, String> {
+        // A kind needs a word for a direction, because one like `PV` may describe the customer.
         let directed = headings
             .iter()
             .filter(|(text, heading)| **text == row.register || heading.has_direction_word())
@@ -306,16 +349,18 @@ impl Registers {
         if is_new && directed.is_none() && stated.is_none() && !self.has_default_flow {
             return Err(row.register.clone());
         }
+
         // A kind is part of the label only where it tells rows apart that would collide without it.
         let kind = directed
             .map(|(text, ..)| text)
-            .or(row.kinds.iter().find(|kind| said(kind).is_some()));
+            .or(row.kinds.iter().find(|kind| self.listed.contains_key(*kind)));
         let label = match kind.filter(|kind| **kind != row.register) {
             Some(kind) => format!("{} {kind}", row.register).trim().to_owned(),
             None => row.register.clone(),
         };
+
         let mut rank = directed.map_or_else(Rank::default, |(text, heading, _)| {
-            self.rank(row, heading, said(text).is_some())
+            self.rank(row, heading, self.listed.contains_key(text))
         });
         rank.is_part |= stated.is_none()
             && directed.is_some_and(|(_, heading, quantity)| self.has_total(heading, quantity));
@@ -330,16 +375,15 @@ impl Registers {
 
     fn rank(&self, row: &RowType, heading: &Heading, is_stated: bool) -> Rank {
         let (form, is_part) = heading.obis_form.unwrap_or_default();
-        let is_other_pair = match (self.quantity(row), self.pairs(row)) {
-            (Some(Quantity::Imported | Quantity::Exported), (has_house, has_grid)) => {
-                has_house && !(has_grid && self.takes_grid)
-            }
-            (Some(Quantity::Used | Quantity::Made), (has_house, has_grid)) => has_grid && !has_house,
-            (None, _) => false,
+        let pairs = self.pairs(row);
+        let is_other_pair = match self.quantity(row) {
+            Some(Quantity::Imported | Quantity::Exported) => pairs.house && !(pairs.grid && self.takes_grid),
+            Some(Quantity::Used | Quantity::Made) => pairs.grid && !pairs.house,
+            None => false,
         };
         Rank {
             measure: if is_stated {
-                Default::default()
+                Measure::Whole
             } else {
                 heading.measure()
             },
@@ -356,7 +400,7 @@ impl Registers {
             self.texts
                 .iter()
                 .filter(|(text, other)| {
-                    !self.said.contains_key(*text)
+                    !self.listed.contains_key(*text)
                         && !other.is_derived()
                         && self.quantity_of(other) == Some(quantity)
                 })

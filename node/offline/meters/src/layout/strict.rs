@@ -1,13 +1,14 @@
-//! Records a table's detected layout, and compares a table with its record.
+//! Records a table's detected layout, and compares a table with its record (manual, "Saved layouts and
+//! strict reading").
 
 use std::collections::BTreeMap;
 
 use super::candidate::Candidate;
-use super::{Layout, Series, TimeColumns, Title};
+use super::{Layout, Series, TimeColumns, Title, known};
 use crate::base::error::Error;
 use crate::heading::rank::{Form, Measure, Rank};
 use crate::options::{Column, Options, Role, Values};
-use crate::saved::{SavedTable, changed, distinct};
+use crate::saved::{self, SavedTable, changed, distinct};
 
 /// Turns what was inferred into options. What the title states is left to each file.
 pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> SavedTable {
@@ -30,12 +31,18 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
         },
         ..SavedTable::default()
     };
-    if matches!(layout.when, TimeColumns::Day { .. }) {
-        return saved;
+    if !layout.when.has_row_per_day() {
+        record_columns(table, layout, title, &mut saved);
     }
+    saved
+}
+
+/// Records each heading's role. Columns of times, and most describing ones, are detected anew in each file.
+fn record_columns(table: &Candidate<'_>, layout: &Layout, title: &Title, saved: &mut SavedTable) {
     let times = layout.when.columns();
     let descriptors = &layout.descriptors;
     let series: BTreeMap<usize, &Series> = layout.series.iter().map(|one| (one.column, one)).collect();
+
     let mut by_name = BTreeMap::<&String, Vec<usize>>::new();
     for (column, name) in table.names.iter().enumerate() {
         by_name.entry(name).or_default().push(column);
@@ -43,6 +50,7 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
     if !saved.headings.iter().any(String::is_empty) {
         by_name.remove(&String::new());
     }
+
     for (name, columns) in by_name {
         let is_unused = |column: &usize| {
             table.is_zero(*column)
@@ -50,7 +58,7 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
                     .role(*column)
                     .is_none_or(|role| matches!(role, Column::Values(_)))
                 && !table.headings[*column].is_derived()
-                && (table.is_numeric(*column) || table.cells(*column).next().is_none())
+                && (table.is_numeric(*column) || table.is_empty(*column))
         };
         let role = match (columns.iter().find_map(|column| series.get(column)), &columns[..]) {
             (Some(one), _) => {
@@ -78,9 +86,9 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
         };
         saved.read.columns.insert(name.clone(), role);
     }
-    saved
 }
 
+/// A column's entry, without the meter and the direction that the title or the options gave it.
 fn values(table: &Candidate<'_>, layout: &Layout, title: &Title, one: &Series) -> Values {
     let heading = &table.headings[one.column];
     let listed = table.listed(one.column).cloned().unwrap_or_default();
@@ -88,12 +96,21 @@ fn values(table: &Candidate<'_>, layout: &Layout, title: &Title, one: &Series) -
         title.flow_above(one.column).is_some() || heading.flow().is_none() && title.label.is_some();
     let has_own_meter = title.meter_above(one.column).is_none() && table.options.meter.is_none();
     Values {
-        meter: one.meter.clone().filter(|_| has_own_meter),
+        meter: if has_own_meter { one.meter.clone() } else { None },
         unit: listed.unit.or(heading.unit()),
-        flow: listed.flow.or(one.flow.filter(|_| !has_titled_flow)),
+        flow: listed.flow.or(if has_titled_flow { None } else { one.flow }),
         counter: layout.counters.of_column(one.column),
         ..listed
     }
+}
+
+/// Whether a saved table, a known layout or the user's `columns` describe all of these headings.
+pub(super) fn is_described(given: &saved::Layout, headings: &[String]) -> bool {
+    if given.is_saved() {
+        return given.table(headings).is_some();
+    }
+    let is_listed = |name: &String| name.trim().is_empty() || given.options.column(name).is_some();
+    known::find(headings).is_some() || headings.iter().all(is_listed)
 }
 
 /// Refuses a table whose rows differ from those that its saved or known layout describes.
@@ -117,21 +134,19 @@ pub(super) fn check(table: &Candidate<'_>, layout: &Layout) -> Result<(), Error>
                 .flatten()
                 .any(|number| *number != 0.0)
     };
-    let is_day = matches!(layout.when, TimeColumns::Day { .. });
-    if let Some(column) = (0..table.names.len()).find(is_unexpected).filter(|_| !is_day) {
+    if !layout.when.has_row_per_day()
+        && let Some(column) = table.columns().find(is_unexpected)
+    {
         return refuse(format!(
             "{} has values, which the layout doesn't expect",
             table.name(column)
         ));
     }
+
     let Some(saved) = table.saved else { return Ok(()) };
-    // A logger's step varies a little.
-    if layout.holds != Some(true)
-        && !saved
-            .step_seconds
-            .iter()
-            .any(|step| step.abs_diff(layout.step) <= step.unsigned_abs() / 10)
-    {
+    // A logger's step may vary by a tenth, and powers that hold have none.
+    let is_near = |step: &i64| step.abs_diff(layout.step) <= step.unsigned_abs() / 10;
+    if layout.holds != Some(true) && !saved.step_seconds.iter().any(is_near) {
         return refuse(format!(
             "its step of {} seconds is not in the layout's `step_seconds`",
             layout.step
@@ -154,6 +169,7 @@ pub(super) fn take_fallbacks(table: &Candidate<'_>, series: &mut Vec<Series>) ->
         let Some(of) = series.iter().find(is_target) else {
             return false;
         };
+
         let heading = &table.headings[spare.column];
         let measure = heading.measure();
         let is_part = measure == Measure::Whole && spare.is_power() == of.is_power();

@@ -53,8 +53,10 @@ impl Template {
         for name in &table.names {
             *counts.entry(name).or_default() += 1;
         }
+
         let mut roles = BTreeMap::new();
         for one in settled {
+            // An entry applies to all columns with its heading, so it can't name the meter of only one.
             let is_repeated = counts[&table.names[one.column]] > 1;
             let meter = one
                 .meter
@@ -80,8 +82,11 @@ impl Template {
     pub(super) fn option(self, open: &[usize]) -> Advice {
         let mut roles: BTreeMap<usize, String> = open.iter().map(|column| (*column, quoted(OPEN))).collect();
         roles.extend(self.roles);
+
+        // A heading can be a key only once.
         let mut names = BTreeSet::new();
         roles.retain(|column, _| names.insert(&self.names[*column]));
+
         let entries = roles
             .iter()
             .map(|(column, role)| (self.names[*column].as_str(), role.as_str()));

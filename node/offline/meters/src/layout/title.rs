@@ -1,4 +1,4 @@
-//! Extracts meter, unit and direction from the rows above a table.
+//! Extracts meter, unit, direction, step and time zone from the rows above a table.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,6 +14,14 @@ use crate::heading::exclusions::Exclusion;
 use crate::heading::obis::Obis;
 use crate::heading::{Heading, flow_of_title, measurement};
 use crate::input::csv::Row;
+
+/// Words in the names of companies: British Gas sells electricity too.
+const COMPANY: &[&str] = &["british", "company", "gmbh", "ag", "inc", "ltd", "stadtwerke"];
+/// The keys of a step, as in `Interval: 15 min`.
+const STEP_KEYS: &[&str] = &["pas", "step", "interval", "intervall", "resolution", "auflosung"];
+/// A meter's id has at least this many bytes as the value of a key, and this many in a row of ids.
+const MIN_ID_BYTES: usize = 8;
+const MIN_ID_BYTES_IN_ROW: usize = 5;
 
 /// What the rows above a table said.
 #[derive(Clone, Debug, Default)]
@@ -96,7 +104,7 @@ impl Title {
     }
 
     /// Why the next table is not of metered electricity.
-    pub(super) fn other(&self) -> Option<&'static str> {
+    pub(super) fn exclusion(&self) -> Option<&'static str> {
         self.sheet_is_other
             .or(self.is_other_medium.then_some(Exclusion::OtherMedium.text()))
     }
@@ -147,7 +155,10 @@ impl Title {
 
     /// The OBIS code in this table's own title, and its direction.
     pub(super) fn register(&self) -> Option<(&str, Flow)> {
-        let (label, flow) = self.label.as_ref().filter(|_| !self.is_stale)?;
+        if self.is_stale {
+            return None;
+        }
+        let (label, flow) = self.label.as_ref()?;
         Obis::of(label).and(flow.map(|flow| (label.as_str(), flow)))
     }
 
@@ -158,7 +169,7 @@ impl Title {
 
     /// Reads a row: `Meter: 123`, something for each column, or values below a heading of their own.
     pub(crate) fn read(&mut self, row: &Row, before: Option<&Row>) {
-        let cells: Vec<(usize, &str)> = said(row).collect();
+        let cells: Vec<(usize, &str)> = filled_cells(row).collect();
         let is_id = |cell: &str| zone::of_meter(&clean(cell)).is_some();
         let has_ids = cells.iter().any(|(_, cell)| is_id(cell));
         let names_meter = has_ids
@@ -169,6 +180,7 @@ impl Title {
             self.columns.clear();
             self.is_stale = false;
         }
+
         for (column, cell) in &cells {
             if is_id(cell) {
                 self.columns.entry(*column).or_default().meter = Some(clean(cell));
@@ -176,6 +188,7 @@ impl Title {
                 self.columns.entry(*column).or_default().is_total = true;
             }
         }
+
         match cells[..] {
             [] => {}
             [(_, cell)] => match cell.split_once(':') {
@@ -184,8 +197,8 @@ impl Title {
             },
             [(_, heading), (_, cell)] => self.record(heading, cell),
             [(_, heading), ref others @ ..] => {
-                if !self.say_of_columns(&Heading::read(heading), others)
-                    && let Some(before) = before.filter(|before| said(before).count() > 2)
+                if !self.record_columns(&Heading::read(heading), others)
+                    && let Some(before) = before.filter(|before| filled_cells(before).count() > 2)
                 {
                     for (heading, cell) in before.cells.iter().zip(&row.cells) {
                         self.record(heading, cell);
@@ -195,61 +208,66 @@ impl Title {
         }
     }
 
-    fn record(&mut self, heading: &str, cell: &str) {
-        let is_alone = heading.is_empty();
-        let heading = Heading::read(heading);
+    /// Records one statement, such as `Meter: 123`. `key` is empty if the cell stands alone.
+    fn record(&mut self, key: &str, cell: &str) {
+        let is_alone = key.is_empty();
+        let heading = Heading::read(key);
         let cell = clean(cell);
         let words = words(&cell);
-        let has_number = cell.contains(|c: char| c.is_ascii_digit());
-        let is_about_times = is_alone
-            && words
-                .iter()
-                .any(|word| ["times", "timestamps", "zeiten", "zeitangaben"].contains(&word.as_str()));
+        let has_word = |wanted: &[&str]| words.iter().any(|word| wanted.contains(&word.as_str()));
+
+        let is_about_times = is_alone && has_word(&["times", "timestamps", "zeiten", "zeitangaben"]);
         if (heading.is_time_zone() || is_about_times) && zone::Stated::of(&cell).is_some() {
             self.stated_zone = Some(cell.clone());
         }
-        let step_words = ["pas", "step", "interval", "intervall", "resolution", "auflosung"];
-        let has_unit = words.iter().any(|word| {
-            word == "h" || word.starts_with("pt") || word.contains("min") || word.contains("hour")
-        });
-        if step_words.iter().any(|word| heading.is(word)) && (has_unit || heading.is("minutes")) {
+
+        let has_time_unit = words.iter().any(|word| is_time_unit(word)) || heading.is("minutes");
+        if has_time_unit && STEP_KEYS.iter().any(|word| heading.is(word)) {
             self.step = stated_step(&cell);
         }
-        let is_meter = heading.is_meter() && cell.len() >= 8 && has_number && !is_date(&cell)
-            || zone::of_meter(&cell).is_some();
+
+        // A kind, or a word alone, names the medium. A longer title that mentions one only raises a doubt.
         if heading.is_kind() || is_alone && words.len() == 1 {
             let medium = Heading::read(&cell);
             self.is_other_medium = medium.is_other_medium() && medium.word_count() <= 2
                 || self.is_other_medium && !medium.is_electricity();
         } else if is_alone && Heading::read(&cell).is_other_medium() {
-            if words.iter().any(|word| COMPANY.contains(&word.as_str())) {
+            if has_word(COMPANY) {
                 self.medium_in_name = Some(cell.clone());
             } else {
                 self.doubt = Some(cell.clone());
             }
         }
-        if is_meter {
+
+        let has_number = cell.contains(|c: char| c.is_ascii_digit());
+        let is_id = heading.is_meter() && cell.len() >= MIN_ID_BYTES && has_number && !is_date(&cell);
+        if is_id || zone::of_meter(&cell).is_some() {
             self.meter = Some(cell);
             self.is_house = false;
         } else if let Some(unit) = words.first().and_then(|word| unit(word)).or(watt_seconds(&cell)) {
             self.unit = Some(unit);
         } else if is_alone {
             // `Strom - Wirkenergie (kWh)`, but not `Roof of 9.9 kW`.
-            let last = words.last().and_then(|word| unit(word)).filter(|_| !has_number);
-            self.unit = last.or(self.unit);
-        } else if let Some(flow) = if heading.is_register() {
-            Heading::read(&cell).flow()
+            if !has_number {
+                self.unit = words.last().and_then(|word| unit(word)).or(self.unit);
+            }
         } else {
-            flow_of_title(&cell)
-        } {
-            self.label = Some((cell, Some(flow)));
+            let flow = if heading.is_register() {
+                Heading::read(&cell).flow()
+            } else {
+                flow_of_title(&cell)
+            };
+            if flow.is_some() {
+                self.label = Some((cell, flow));
+            }
         }
     }
 
-    /// `Meter;123;456` and `Direction;CONSUMPTION;GENERATION`; `false` if it is something else.
-    fn say_of_columns(&mut self, heading: &Heading, others: &[(usize, &str)]) -> bool {
+    /// Records a row with each column's meter, unit or direction, such as `Meter;123;456`. Returns whether it
+    /// is one.
+    fn record_columns(&mut self, heading: &Heading, others: &[(usize, &str)]) -> bool {
         let is_id = |(_, cell): &(usize, &str)| {
-            cell.len() >= 5 && !is_date(cell) && cell.contains(|c: char| c.is_ascii_digit())
+            cell.len() >= MIN_ID_BYTES_IN_ROW && !is_date(cell) && cell.contains(|c: char| c.is_ascii_digit())
         };
         if heading.is_meter() && others.iter().all(is_id) {
             for (column, cell) in others {
@@ -261,6 +279,7 @@ impl Title {
             }
             return true;
         }
+
         let units: Vec<_> = others
             .iter()
             .map(|(_, cell)| Heading::read(cell).unit())
@@ -273,22 +292,22 @@ impl Title {
             }
             return true;
         }
+
         let flows: Vec<_> = others
             .iter()
             .map(|(_, cell)| Heading::read(cell).flow())
             .collect();
-        let is_direction = heading.is_register() && flows.iter().all(Option::is_some);
-        for ((column, _), flow) in others.iter().zip(flows).filter(|_| is_direction) {
+        if !heading.is_register() || flows.contains(&None) {
+            return false;
+        }
+        for ((column, _), flow) in others.iter().zip(flows) {
             self.columns.entry(*column).or_default().flow = flow;
         }
-        is_direction
+        true
     }
 }
 
-/// Words in the names of companies: British Gas sells electricity too.
-const COMPANY: &[&str] = &["british", "company", "gmbh", "ag", "inc", "ltd", "stadtwerke"];
-
-fn said(row: &Row) -> impl Iterator<Item = (usize, &str)> {
+fn filled_cells(row: &Row) -> impl Iterator<Item = (usize, &str)> {
     let cells = row.cells.iter().enumerate();
     cells
         .filter(|(_, cell)| is_filled(cell))
@@ -297,4 +316,8 @@ fn said(row: &Row) -> impl Iterator<Item = (usize, &str)> {
 
 fn is_date(cell: &str) -> bool {
     !is_number(&clean(cell)) && ParsedTime::parse(cell, None).is_some()
+}
+
+fn is_time_unit(word: &str) -> bool {
+    word == "h" || word.starts_with("pt") || word.contains("min") || word.contains("hour")
 }

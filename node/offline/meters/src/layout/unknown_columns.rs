@@ -1,8 +1,11 @@
 //! Unexplained numeric columns: listed as skipped, unless they may be metered electricity.
 
+use std::ops::Range;
+
 use super::candidate::Candidate;
-use super::containment::{Containment, Relation};
+use super::containment::Relation;
 use super::series::Series;
+use super::shape::{LIKELY_COUNTER_RISES, POSSIBLE_COUNTER};
 use super::{Notes, Title, suggest};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Reason};
@@ -12,7 +15,16 @@ use crate::base::number::is_number;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
 
+/// A column is compared with the sum of this many taken columns, and singly with this many.
 const MOST_COMPARED: usize = 32;
+const MAX_COMPARED_SINGLY: usize = 8;
+/// A column's mean is like that of a taken one if their ratio is in this range.
+const SIMILAR_MEANS: Range<f64> = 1.0 / 20.0..20.0;
+/// Whole numbers with a mean up to this are taken for states or counts, not for watt-hours.
+const MAX_MEAN_OF_STATES: f64 = 10.0;
+/// A part may exceed its whole by this factor and this many watt-hours or watts.
+const EXCESS_FACTOR: f64 = 1.05;
+const EXCESS_SLACK: f64 = 1.0;
 
 /// Why a column is left out.
 #[derive(Clone, Copy)]
@@ -42,32 +54,31 @@ pub(super) fn account(
             .take(MOST_COMPARED)
             .cloned()
             .collect();
-        let reason = reason(table, one, &near);
-        let containing = match reason {
-            Some(Omission::Smaller) if table.known.is_none() => Some(Vec::from_iter(&near)),
-            Some(Omission::Zeros)
-                if !table.sample.is_complete && table.headings[one.column].may_be_energy() =>
-            {
-                Some(Vec::new())
-            }
-            _ => None,
+        let Some(omission) = omission(table, one, &near) else {
+            doubtful.push(one.clone());
+            continue;
         };
-        notes.checks.extend(
-            containing.map(|taken| Containment::new(table, &[one], Relation::WithinIfComplete, &taken)),
-        );
+
+        // The rows beyond the sample must confirm what the numbers suggest.
         let heading = &table.headings[one.column];
-        let (basis, why) = match reason {
-            Some(Omission::Zeros) => (Reason::Proved, "only zeros"),
-            Some(Omission::Smaller) => (
+        match omission {
+            Omission::Smaller if table.known.is_none() => {
+                notes.check(table, &[one], Relation::WithinIfComplete, &Vec::from_iter(&near));
+            }
+            Omission::Zeros if !table.sample.is_complete && heading.may_be_energy() => {
+                notes.check(table, &[one], Relation::WithinIfComplete, &[]);
+            }
+            _ => {}
+        }
+
+        let (basis, why) = match omission {
+            Omission::Zeros => (Reason::Proved, "only zeros"),
+            Omission::Smaller => (
                 Reason::Known.only_if(heading.is_netted()),
                 "a part or the balance of the columns that were taken",
             ),
-            Some(Omission::Named(why)) => (Reason::Known, why),
-            Some(Omission::Guessed(why)) => (Reason::Guessed, why),
-            None => {
-                doubtful.push(one.clone());
-                continue;
-            }
+            Omission::Named(why) => (Reason::Known, why),
+            Omission::Guessed(why) => (Reason::Guessed, why),
         };
         notes.omit(table, one.column, basis, why);
     }
@@ -77,7 +88,7 @@ pub(super) fn account(
 /// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in at the same time.
 fn alternates(table: &Candidate<'_>, one: &Series, known: &[Series]) -> bool {
     let drawn = known.iter().filter(|other| other.flow == Some(Flow::Drawn));
-    drawn.take(8).any(|other| {
+    drawn.take(MAX_COMPARED_SINGLY).any(|other| {
         let pairs = table
             .numbers(one.column)
             .into_iter()
@@ -90,7 +101,7 @@ fn alternates(table: &Candidate<'_>, one: &Series, known: &[Series]) -> bool {
 }
 
 /// Why a column is no further metered electricity; `None` if it may be.
-fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omission> {
+fn omission(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omission> {
     let heading = &table.headings[one.column];
     // `Peak (kWh)` is a tariff, and `Peak (kW)` a maximum.
     let is_tariff = heading.is_tariff() && heading.unit().is_some_and(|unit| !unit.is_power());
@@ -105,73 +116,101 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omiss
     } else if heading.is_netted() && heading.unit().is_none() {
         return Some(Omission::Named("a balance"));
     }
-    let has = |flow| {
-        taken
-            .iter()
-            .any(|other| other.quantity.map(Quantity::flow).or(other.flow) == Some(flow))
-    };
-    let has_both_ways = has(Flow::Drawn) && has(Flow::FedIn);
+
     if heading.unit().is_some() || heading.flow().is_some() {
-        let is_explained = has_both_ways
-            && one.is_power() == taken.iter().all(Series::is_power)
-            && !exceeds(table, one, taken);
-        let is_counter = || {
-            let trend = table.trend(one.column, |_| true);
-            trend.falls == 0 && (heading.is_counter() || trend.starts_above(3.0) || trend.rises >= 48)
-        };
-        return match () {
-            () if table.known.is_some() && heading.flow().is_some() => None,
-            () if is_explained => Some(Omission::Smaller),
-            () if one.is_power() != taken.iter().all(Series::is_power) => Some(Omission::Guessed(
-                "the columns that were taken have both directions",
-            )),
-            () if is_counter() => Some(Omission::Guessed("a counter beside the columns that were taken")),
-            () => None,
-        };
+        omission_of_energy(table, one, taken)
+    } else if may_be_unnamed_energy(table, one, taken) {
+        None
+    } else {
+        Some(Omission::Guessed("its heading names no energy"))
     }
-    let looks_like_energy = || {
-        let mean = |column: usize| {
-            let numbers: Vec<f64> = table
-                .numbers(column)
-                .into_iter()
-                .flatten()
-                .map(f64::abs)
-                .collect();
-            numbers.iter().sum::<f64>() / numbers.len().max(1) as f64
-        };
-        let is_like = |other: &Series| {
-            let is_written_alike = table.has_fractions(one.column)
-                || !table.has_fractions(other.column) && mean(one.column) > 10.0;
-            is_written_alike && (1.0 / 20.0..20.0).contains(&(mean(one.column) / mean(other.column)))
-        };
-        let is_never_negative = !table.cells(one.column).any(|cell| cell.starts_with('-'));
-        table.texts(one.column).len() >= 3.min(table.sample.rows.len())
-            && is_never_negative
-            && taken.iter().take(8).any(is_like)
+}
+
+fn has_flow(taken: &[Series], flow: Flow) -> bool {
+    taken
+        .iter()
+        .any(|one| one.quantity.map(Quantity::flow).or(one.flow) == Some(flow))
+}
+
+fn has_both_ways(taken: &[Series]) -> bool {
+    has_flow(taken, Flow::Drawn) && has_flow(taken, Flow::FedIn)
+}
+
+/// The same for a column whose heading has a unit or a direction.
+fn omission_of_energy(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omission> {
+    let heading = &table.headings[one.column];
+    if table.known.is_some() && heading.flow().is_some() {
+        return None;
+    }
+    if one.is_power() != taken.iter().all(Series::is_power) {
+        return Some(Omission::Guessed(
+            "the columns that were taken have both directions",
+        ));
+    }
+    if has_both_ways(taken) && !exceeds(table, one, taken) {
+        return Some(Omission::Smaller);
+    }
+
+    let trend = table.trend(one.column);
+    let is_counter = trend.falls == 0
+        && (heading.is_counter()
+            || trend.starts_above(POSSIBLE_COUNTER)
+            || trend.rises >= LIKELY_COUNTER_RISES);
+    is_counter.then_some(Omission::Guessed("a counter beside the columns that were taken"))
+}
+
+/// Whether a column's numbers vary, are never negative, and resemble those of a taken column.
+fn looks_like_energy(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
+    let mean = |column: usize| {
+        let numbers: Vec<f64> = table
+            .numbers(column)
+            .into_iter()
+            .flatten()
+            .map(f64::abs)
+            .collect();
+        numbers.iter().sum::<f64>() / numbers.len().max(1) as f64
     };
+    let is_like = |other: &Series| {
+        let is_written_alike = table.has_fractions(one.column)
+            || !table.has_fractions(other.column) && mean(one.column) > MAX_MEAN_OF_STATES;
+        is_written_alike && SIMILAR_MEANS.contains(&(mean(one.column) / mean(other.column)))
+    };
+
+    let varies = table.texts(one.column).len() >= 3.min(table.sample.rows.len());
+    let is_never_negative = !table.cells(one.column).any(|cell| cell.starts_with('-'));
+    varies && is_never_negative && taken.iter().take(MAX_COMPARED_SINGLY).any(is_like)
+}
+
+/// Whether a column may be energy although its heading has neither a unit nor a direction.
+fn may_be_unnamed_energy(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
+    let heading = &table.headings[one.column];
     let shares_topic = taken.iter().any(|other| {
         let topic = table.headings[other.column].topic();
         !topic.is_empty() && topic == heading.subject()
     });
+    if shares_topic {
+        return true;
+    }
+
     // Logs of inverters have many measurements beside their power, and a unit's column describes the one value beside it.
-    let is_complete = has_both_ways
+    let is_complete = has_both_ways(taken)
         || taken
             .iter()
             .all(|other| other.is_power() || other.unit_column.is_some());
+    if is_complete || table.known.is_some() || !looks_like_energy(table, one, taken) {
+        return false;
+    }
+
     // Where the energy columns name their unit and their direction, a heading without either is something else. But feed-in shows
     // under any name.
     let is_described =
         |other: &Series| table.headings[other.column].unit().is_some() && other.quantity.is_some();
-    let is_feed_in = || alternates(table, one, taken);
-    let is_suspect = || {
-        !taken.iter().all(is_described) || !has(Flow::Drawn) && !table.is_diurnal(one.column) || is_feed_in()
-    };
-    let may_be_energy =
-        shares_topic || !is_complete && table.known.is_none() && looks_like_energy() && is_suspect();
-    (!may_be_energy).then_some(Omission::Guessed("its heading names no energy"))
+    let may_be_missing_consumption = || !has_flow(taken, Flow::Drawn) && !table.is_diurnal(one.column);
+    !taken.iter().all(is_described) || may_be_missing_consumption() || alternates(table, one, taken)
 }
 
-/// Whether a column is often more than all energy columns together, and so cannot be a part of them.
+/// Whether a column is more than all energy columns together in over a fifth of the rows, and so cannot be a
+/// part of them. A row with a gap in those columns never counts as more.
 pub(super) fn exceeds(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
     let scale = |one: &Series| one.unit.map_or(1.0, Unit::scale);
     let mut sums = vec![0.0; table.sample.rows.len()];
@@ -180,51 +219,43 @@ pub(super) fn exceeds(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> 
             *sum += number.unwrap_or(f64::INFINITY).abs() * scale(other);
         }
     }
+
     let numbers = table.numbers(one.column).into_iter().zip(&sums);
-    let more =
-        numbers.filter(|(own, sum)| own.is_some_and(|own| own.abs() * scale(one) > **sum * 1.05 + 1.0));
+    let more = numbers.filter(|(own, sum)| {
+        own.is_some_and(|own| own.abs() * scale(one) > **sum * EXCESS_FACTOR + EXCESS_SLACK)
+    });
     more.count() * 5 > sums.len()
 }
 
 /// Lists the columns without numbers that a reader might miss. Returns those that are empty.
 pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut Notes) -> Vec<usize> {
     let mut empty = Vec::new();
-    for column in columns
-        .iter()
-        .copied()
-        .filter(|column| table.role(*column).is_none() || table.listed(*column).is_some())
-    {
+    for column in columns.iter().copied() {
+        let is_listed = table.listed(column).is_some();
+        if table.role(column).is_some() && !is_listed {
+            continue;
+        }
+
         let heading = &table.headings[column];
         let is_measurement = |cell: &str| {
             cell.starts_with(|c: char| c.is_ascii_digit())
                 && is_number(cell.split(' ').next().unwrap_or_default())
         };
-        if table.cells(column).next().is_none() {
+        if table.is_empty(column) {
             if heading.may_be_energy() || heading.meter.is_some() {
                 notes.skip(Reason::Known, table.name(column), "empty");
             }
-            empty.extend(
-                (!heading.is_derived() && !table.user.lists_values() || table.listed(column).is_some())
-                    .then_some(column),
-            );
+            if is_listed || !heading.is_derived() && !table.user.lists_values() {
+                empty.push(column);
+            }
         } else if heading.unit().is_some() || table.cells(column).all(is_measurement) {
-            notes.skip(
-                Reason::Known,
-                table.name(column),
-                heading
-                    .foreign
-                    .map(Exclusion::text)
-                    .unwrap_or("no values of energy"),
-            );
+            let why = heading.foreign.map_or("no values of energy", Exclusion::text);
+            notes.skip(Reason::Known, table.name(column), why);
         } else if table.varies(column) && table.written(column).is_none() && !heading.is_time_zone() {
-            notes.skip(
-                Reason::Known,
-                table.name(column),
-                heading
-                    .foreign
-                    .map(Exclusion::text)
-                    .unwrap_or("text that is not understood"),
-            );
+            let why = heading
+                .foreign
+                .map_or("text that is not understood", Exclusion::text);
+            notes.skip(Reason::Known, table.name(column), why);
         }
     }
     empty
@@ -248,6 +279,7 @@ pub(super) fn ask_about_medium(
     if numeric.iter().any(is_settled) || series.iter().any(|one| one.flow == Some(Flow::FedIn)) {
         return Ok(());
     }
+
     let column = table.name(series[0].column);
     if let Some(doubt) = &title.doubt {
         return Err(Error::ask(

@@ -9,7 +9,7 @@ pub(super) mod spacing;
 mod sums;
 
 use crate::base::advice::Advice;
-use crate::base::decision::{Key, Point, Reason};
+use crate::base::decision::{Assumption, Key, Point, Reason};
 use crate::base::error::Error;
 use crate::base::number::{is_filled, is_number};
 use crate::layout::candidate::Candidate;
@@ -29,20 +29,20 @@ pub(super) fn check_width(table: &Candidate<'_>, when: &TimeColumns) -> Result<(
     let Some(last) = (named..table.names.len()).rfind(is_used) else {
         return Ok(());
     };
+
     let above_times = &table.headings[when.date()];
     let is_shifted = !above_times.is_time() && (above_times.may_be_energy() || above_times.is_derived());
-
     let has_numbers =
         (table.width..=last).any(|column| !table.is_zero(column) && table.cells(column).all(is_number));
     // A layout that lists the values has settled the other columns, if the times are under their own heading.
     let is_aligned =
         above_times.is_time() || above_times.word_count() == 0 || table.role(when.date()).is_some();
-    if named == 0
-        || table.known.is_some()
-        || !(is_shifted || has_numbers && !(is_aligned && table.user.lists_values()))
-    {
+    let is_settled = is_aligned && table.user.lists_values();
+    let is_doubtful = is_shifted || has_numbers && !is_settled;
+    if named == 0 || table.known.is_some() || !is_doubtful {
         return Ok(());
     }
+
     let finding = format!(
         "line {}: the rows have more cells than the heading, {} instead of {named} (numbers with a decimal comma may need quotes)",
         table.line + 1,
@@ -64,56 +64,36 @@ pub(super) fn record_routine(
     notes: &mut Notes,
 ) {
     let user = table.user;
-    let is_time_stated = if has_only_counters && matches!(when, TimeColumns::One(..)) {
+    let is_time_stated = if has_only_counters && when.is_single() {
         table.given.counters.count_at.is_some()
     } else {
         user.stamp.is_some() || table.given.hold == Some(true)
     };
     let has_units = user.unit.is_some() || series.iter().all(|one| table.own_unit(one.column).is_some());
-    let of_step = if matches!(when, TimeColumns::One(..)) {
-        Reason::Proved
-    } else {
-        Reason::Known
-    };
-    for (keys, topic, is_stated, otherwise) in [
-        (
-            &[Key::Zone][..],
-            "the time zone",
-            user.time_zone.is_some(),
-            Reason::Known,
-        ),
-        (
-            &[Key::Stamp, Key::CountAt],
-            "whether a time starts or ends its interval",
-            is_time_stated,
-            Reason::Known,
-        ),
-        (
-            &[Key::Dates],
-            "the order of day and month",
-            user.dates.is_some() || table.given.time_format.is_some(),
-            Reason::Proved,
-        ),
-        (
-            &[Key::Step, Key::Hold],
-            "the length of an interval",
-            user.step_minutes.is_some() || table.given.hold == Some(true),
-            of_step,
-        ),
-        (
-            &[Key::Decimal],
-            "the decimal mark",
-            user.decimal.is_some(),
-            Reason::Proved,
-        ),
-        (&[Key::Unit], "the unit", has_units, Reason::Known),
-    ] {
-        if !notes
-            .assumed
-            .iter()
-            .any(|one| matches!(one.point, Point::Key(key) if keys.contains(&key)))
-        {
-            notes.settle(if is_stated { Reason::Stated } else { otherwise }, topic);
+    let has_date_order = user.dates.is_some() || table.given.time_format.is_some();
+    let has_step = user.step_minutes.is_some() || table.given.hold == Some(true);
+
+    let stated_or = |is_stated: bool, otherwise| if is_stated { Reason::Stated } else { otherwise };
+    let mut settle = |keys: &[Key], topic, reason| {
+        let is_about_it = |one: &Assumption| matches!(one.point, Point::Key(key) if keys.contains(&key));
+        if !notes.assumed.iter().any(is_about_it) {
+            notes.settle(reason, topic);
         }
-    }
+    };
+
+    let of_zone = stated_or(user.time_zone.is_some(), Reason::Known);
+    settle(&[Key::Zone], "the time zone", of_zone);
+    let of_label = stated_or(is_time_stated, Reason::Known);
+    let topic = "whether a time starts or ends its interval";
+    settle(&[Key::Stamp, Key::CountAt], topic, of_label);
+    let of_dates = stated_or(has_date_order, Reason::Proved);
+    settle(&[Key::Dates], "the order of day and month", of_dates);
+    let of_step = match when {
+        TimeColumns::One(..) => stated_or(has_step, Reason::Proved),
+        _ => stated_or(has_step, Reason::Known),
+    };
+    settle(&[Key::Step, Key::Hold], "the length of an interval", of_step);
+    let of_mark = stated_or(user.decimal.is_some(), Reason::Proved);
+    settle(&[Key::Decimal], "the decimal mark", of_mark);
+    settle(&[Key::Unit], "the unit", stated_or(has_units, Reason::Known));
 }

@@ -1,4 +1,5 @@
-//! Compares the times that are taken with the other times in their rows.
+//! Compares the times that are taken with the other times in their rows (manual, "Several columns of
+//! times").
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use crate::base::zone::{self, Stated};
 use crate::layout::candidate::Candidate;
 use crate::layout::interval::Stamps;
 use crate::layout::time::time_columns::{Found, MAX_ZONE_SHIFT};
-use crate::layout::{Notes, STEPS, TimeCell, TimeColumns};
+use crate::layout::{HOUR, Notes, QUARTER_HOUR, STEPS, TimeCell, TimeColumns};
 
 /// One column may lack the seconds, or name an interval's last minute.
 const TOLERANCE_SECONDS: i64 = 60;
@@ -38,8 +39,8 @@ pub(in crate::layout) fn unused(table: &Candidate<'_>, found: &Found, when: &Tim
         !table.is_numeric(*column) || is_unix_time() && !table.headings[*column].may_be_energy()
     };
     let taken = when.columns();
-    let written = found.dates.iter().chain(&found.times).chain(&found.both);
-    let times = written.map(|(column, _)| *column).filter(is_time);
+    let written = found.dates.iter().chain(&found.times).chain(&found.timestamps);
+    let times = written.map(|one| one.column).filter(is_time);
     let hour = found.hour.filter(|hour| !table.headings[*hour].may_be_energy());
     times
         .chain(hour)
@@ -51,8 +52,10 @@ pub(in crate::layout) fn unused(table: &Candidate<'_>, found: &Found, when: &Tim
 pub(in crate::layout) fn review(
     table: &Candidate<'_>,
     found: &Found,
-    (when, own): (&TimeColumns, &Stamps),
-    (order, zone): (Option<DateOrder>, &TimeZone),
+    when: &TimeColumns,
+    own: &Stamps,
+    order: Option<DateOrder>,
+    zone: &TimeZone,
     notes: &mut Notes,
 ) -> Result<(), Error> {
     let column = match when {
@@ -65,12 +68,12 @@ pub(in crate::layout) fn review(
     }
 
     let unused = unused(table, found, when);
-    let whole = found.both.iter().map(|(date, _)| (*date, None));
+    let whole = found.timestamps.iter().map(|one| (one.column, None));
     let split = found
         .dates
         .iter()
         .zip(&found.times)
-        .map(|((date, _), (time, _))| (*date, Some(*time)));
+        .map(|(date, time)| (date.column, Some(time.column)));
     let mut columns = vec![(column, own.step)];
     let mut worst = Relation::Compatible;
     for (date, time) in whole.chain(split) {
@@ -80,7 +83,7 @@ pub(in crate::layout) fn review(
         }
         let at = TimeCell::new(table, date, time);
         let stamps = Stamps::read(table, &TimeColumns::One(at, IntervalLabel::Start), order);
-        let relation = relation(table, (column, own), (other, &stamps), zone);
+        let relation = relation(table, column, own, other, &stamps, zone);
         if relation != Relation::Compatible {
             columns.push((other, stamps.step));
             worst = worst.max(relation);
@@ -119,19 +122,18 @@ pub(in crate::layout) fn review(
         }
     };
     let advice = Advice::layout(r#"`columns` that has "start" or "end" for the right one"#);
-    Err(Error::ask(
-        point,
-        format!("line {}: {finding}", table.line),
-        advice,
-    ))
+    Err(table.ask(point, finding, advice))
 }
 
 fn relation(
     table: &Candidate<'_>,
-    (own_column, own): (usize, &Stamps),
-    (other_column, other): (usize, &Stamps),
+    own_column: usize,
+    own: &Stamps,
+    other_column: usize,
+    other: &Stamps,
     own_zone: &TimeZone,
 ) -> Relation {
+    // A column with about half as many different times, or fewer, can't be meant to place the values.
     let distinct = |stamps: &Stamps| BTreeSet::from_iter(stamps.shown.iter().flatten()).len();
     if distinct(other) < 2 || 2 * distinct(other) <= distinct(own) + 1 {
         return Relation::Compatible;
@@ -143,16 +145,18 @@ fn relation(
     let is_shifted = mostly(&shifts, |shift| {
         // Summer time changes the distance between two zones by an hour.
         let change = shift - shifts[0];
-        let is_steady = is_near(change, 0) || is_near(change, 3_600);
-        is_steady && shift.abs() <= MAX_ZONE_SHIFT && is_near(shift, (shift.abs() + 450) / 900 * 900)
+        let is_steady = is_near(change, 0) || is_near(change, HOUR);
+        // Zones are whole quarter-hours apart.
+        let rounded = (shift.abs() + QUARTER_HOUR / 2) / QUARTER_HOUR * QUARTER_HOUR;
+        is_steady && shift.abs() <= MAX_ZONE_SHIFT && is_near(shift, rounded)
     });
 
     let stated = |column: usize| Stated::of(&table.names[column]);
     let other_zone = match stated(other_column) {
         Some(Stated::Zone(name)) => zone::named(name),
-        _ => (!other.local).then_some(TimeZone::UTC),
+        _ => (!other.is_local).then_some(TimeZone::UTC),
     };
-    let is_zone_made_up = own.local && table.given.has_open_zone;
+    let is_zone_made_up = own.is_local && table.given.has_open_zone;
     if let Some(other_zone) = &other_zone
         && !is_zone_made_up
     {
@@ -163,14 +167,14 @@ fn relation(
         if mostly(&distances, fits) {
             return Relation::Compatible;
         }
-        return if is_shifted && own.local {
+        return if is_shifted && own.is_local {
             Relation::WrongZone
         } else {
             Relation::Unrelated
         };
     }
 
-    let has_zone = !own.local || stated(own_column).is_some() || other_zone.is_some();
+    let has_zone = !own.is_local || stated(own_column).is_some() || other_zone.is_some();
     if mostly(&shifts, is_an_end) || is_shifted && has_zone {
         Relation::Compatible
     } else if is_shifted {
@@ -182,7 +186,7 @@ fn relation(
 
 /// Each row's Unix seconds. The zone applies to times without an offset.
 fn instants(stamps: &Stamps, zone: &TimeZone) -> Vec<Option<i64>> {
-    if !stamps.local {
+    if !stamps.is_local {
         return stamps.exact.clone();
     }
     let instant = |shown: &Option<i64>| {
@@ -199,7 +203,7 @@ fn differences(own: &[Option<i64>], other: &[Option<i64>]) -> Vec<i64> {
         .collect()
 }
 
-/// Rows around midnight or a clock change may differ from the rest.
+/// Whether nine in ten hold. Rows around midnight or a clock change may differ from the rest.
 fn mostly(seconds: &[i64], holds: impl Fn(i64) -> bool) -> bool {
     10 * seconds.iter().filter(|one| holds(**one)).count() >= 9 * seconds.len()
 }

@@ -2,12 +2,33 @@
 
 use crate::heading::Heading;
 use crate::layout::companion::accumulates;
-use crate::layout::shape::Trend;
+use crate::layout::shape::{LIKELY_COUNTER, Trend};
 
 /// With more series than this, each is only compared with the sum of all others.
 pub(super) const MOST_PAIRED: usize = 16;
 /// The share of their energy by which two series may differ and still be the same.
 const TOLERANCE: f64 = 0.005;
+/// Rounding explains at most one part in this many of the energy, however coarse the numbers are.
+const ROUNDING_DIVISOR: f64 = 20.0;
+/// A figure that repeats over this many rows, and is more than this many times their mean, is taken for the
+/// sum of a period that the sample has only in part.
+const MIN_ROWS_OF_PARTIAL_PERIOD: f64 = 20.0;
+const PARTIAL_SUM_TO_MEAN: f64 = 18.0;
+/// A column of sums or means must fit at least this many rows.
+const MIN_SUMMARISED_ROWS: usize = 4;
+
+/// Whether two equal series contradict each other.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::layout) enum Repeats {
+    Allowed,
+    Contradict,
+}
+
+/// A curve's amount in one row, and what it is compared with.
+struct Pair {
+    own: f64,
+    other: f64,
+}
 
 /// The sampled amounts of a column or a register, in order of time.
 pub(in crate::layout) struct Curve {
@@ -27,8 +48,9 @@ impl Curve {
             *amount = (*amount * sign).max(0.0);
             trend.add(*amount);
         }
+
         // Counters are compared by what they add.
-        if trend.falls == 0 && trend.rises > 1 && trend.starts_above(20.0) {
+        if trend.falls == 0 && trend.rises > 1 && trend.starts_above(LIKELY_COUNTER) {
             let steps = amounts.windows(2).map(|pair| Some(pair[1]? - pair[0]?));
             amounts = steps.chain([None]).collect();
         }
@@ -44,73 +66,106 @@ impl Curve {
         self.amounts.iter().flatten().sum()
     }
 
-    /// Whether it varies, and is the sum of `parts` in at least `fewest` rows.
-    fn is_sum_of(&self, parts: &[&Self], fewest: usize) -> bool {
+    /// Whether it varies, and is the sum of `parts` in at least `min_rows` rows.
+    fn is_sum_of(&self, parts: &[&Self], min_rows: usize) -> bool {
         let pair = |(row, own): (usize, &Option<f64>)| {
-            own.zip(
-                parts
-                    .iter()
-                    .filter_map(|part| part.amounts[row])
-                    .reduce(|a, b| a + b),
-            )
+            let amounts = parts.iter().filter_map(|part| part.amounts[row]);
+            let other = amounts.reduce(|sum, amount| sum + amount)?;
+            Some(Pair { own: (*own)?, other })
         };
-        let pairs: Vec<(f64, f64)> = self
-            .amounts
-            .iter()
-            .enumerate()
-            .filter_map(pair)
-            .filter(|pair| *pair != (0.0, 0.0))
+        let pairs = self.amounts.iter().enumerate().filter_map(pair);
+        let pairs: Vec<Pair> = pairs
+            .filter(|pair| pair.own != 0.0 || pair.other != 0.0)
             .collect();
-        let energy: f64 = pairs.iter().map(|(own, _)| own).sum();
-        let difference: f64 = pairs.iter().map(|(own, sum)| (own - sum).abs()).sum();
+
+        let energy: f64 = pairs.iter().map(|pair| pair.own).sum();
+        let difference: f64 = pairs.iter().map(|pair| (pair.own - pair.other).abs()).sum();
         let digit = parts.iter().map(|part| part.digit).fold(self.digit, f64::max);
-        let rounding = (pairs.len() as f64 * digit / 2.0).min(energy / 20.0);
-        pairs.len() >= fewest
-            && pairs.iter().any(|pair| pair.0 != pairs[0].0)
+        let rounding = (pairs.len() as f64 * digit / 2.0).min(energy / ROUNDING_DIVISOR);
+        pairs.len() >= min_rows
+            && pairs.iter().any(|pair| pair.own != pairs[0].own)
             && difference <= energy * TOLERANCE + rounding
     }
 
     /// The finding if it repeats the sum or the mean of `other` in each row of a day or another period.
     pub(super) fn summarises(&self, other: &Self) -> Option<String> {
-        let pairs: Vec<(f64, f64)> = self
-            .amounts
-            .iter()
-            .zip(&other.amounts)
-            .filter_map(|(own, other)| own.zip(*other))
-            .collect();
-        let periods = pairs.chunk_by(|a, b| a.0 == b.0).filter(|rows| rows[0].0 > 0.0);
-        let is_summary = |rows: &&[(f64, f64)]| {
-            let own = rows[0].0;
+        let rows = self.amounts.iter().zip(&other.amounts);
+        let pairs = rows.filter_map(|(own, other)| own.zip(*other));
+        let pairs: Vec<Pair> = pairs.map(|(own, other)| Pair { own, other }).collect();
+        let periods = pairs
+            .chunk_by(|row, next| row.own == next.own)
+            .filter(|rows| rows[0].own > 0.0);
+
+        let is_summary = |rows: &&[Pair]| {
+            let own = rows[0].own;
             let count = rows.len() as f64;
-            let sum = rows.iter().map(|row| row.1).sum::<f64>();
-            let is_near =
-                |figure: f64| (own - figure).abs() <= figure * TOLERANCE + self.digit.min(figure / 20.0);
+            let sum = rows.iter().map(|row| row.other).sum::<f64>();
+            let is_near = |figure: f64| {
+                (own - figure).abs() <= figure * TOLERANCE + self.digit.min(figure / ROUNDING_DIVISOR)
+            };
             // The sample may have only a part of a month, or several days with the same sum.
-            rows.iter().any(|row| row.1 != rows[0].1)
-                && (is_near(sum) || is_near(sum / count) || count >= 20.0 && own > 18.0 * sum / count)
+            let is_far_above = count >= MIN_ROWS_OF_PARTIAL_PERIOD && own > PARTIAL_SUM_TO_MEAN * sum / count;
+            let varies = rows.iter().any(|row| row.other != rows[0].other);
+            varies && (is_near(sum) || is_near(sum / count) || is_far_above)
         };
+
         let all: usize = periods.clone().map(<[_]>::len).sum();
         let summarised: usize = periods.filter(is_summary).map(<[_]>::len).sum();
-        (summarised >= 4 && summarised * 2 > all)
+        (summarised >= MIN_SUMMARISED_ROWS && summarised * 2 > all)
             .then(|| format!("{} summarises {} over longer periods", self.name, other.name))
+    }
+
+    /// Why it can't be added to `other`, which has no more energy. The `smaller` curves come after both.
+    fn conflict(&self, other: &Self, smaller: &[&Self], min_rows: usize, repeats: Repeats) -> Option<String> {
+        let name = &self.name;
+        let other_name = &other.name;
+        if self.heading.has_words_of(&other.heading) && name != other_name {
+            return Some(format!(
+                "{name} and {other_name} have almost the same name, and may be the same energy"
+            ));
+        }
+        if self.heading.cuts_across(&other.heading) && self.heading.names_same_as(&other.heading) {
+            return Some(format!(
+                "{name} and {other_name} overlap, since one is a tariff and the other a phase"
+            ));
+        }
+
+        let are_siblings = self.heading.is_sibling_of(&other.heading);
+        if repeats == Repeats::Contradict && !are_siblings && self.is_sum_of(&[other], min_rows) {
+            return Some(format!("{other_name} repeats {name}"));
+        }
+        if accumulates(&self.amounts, &other.amounts, self.digit) {
+            return Some(format!("{name} is the running total of {other_name}"));
+        }
+        if !are_siblings && let Some(finding) = self.summarises(other).or_else(|| other.summarises(self)) {
+            return Some(finding);
+        }
+        if let Some(third) = smaller
+            .iter()
+            .find(|third| self.is_sum_of(&[other, third], min_rows))
+        {
+            return Some(format!("{name} is the sum of {other_name} and {}", third.name));
+        }
+
+        let is_total = |curve: &Self| curve.heading.is_total() || curve.heading.is("mains");
+        (is_total(self) && !is_total(other)).then(|| format!("{name} may contain {other_name}"))
     }
 }
 
-/// Why these series can't all be taken. `fewest` rows with energy must show it. Equal series count only with `finds_repeats`.
+/// Why these series can't all be taken. At least `min_rows` rows with energy must show it.
 pub(in crate::layout) fn contradiction(
     curves: &[Curve],
-    fewest: usize,
-    finds_repeats: bool,
+    min_rows: usize,
+    repeats: Repeats,
 ) -> Option<String> {
-    let mut curves: Vec<(f64, &Curve)> = curves
-        .iter()
-        .map(|curve| (curve.sum(), curve))
-        .filter(|(sum, _)| *sum > 0.0)
-        .collect();
-    curves.sort_by(|a, b| b.0.total_cmp(&a.0));
-    let curves: Vec<&Curve> = curves.into_iter().map(|(_, curve)| curve).collect();
+    // A sum is larger than its parts, so each curve is compared only with those after it.
+    let mut by_energy: Vec<(f64, &Curve)> = curves.iter().map(|curve| (curve.sum(), curve)).collect();
+    by_energy.retain(|(energy, _)| *energy > 0.0);
+    by_energy.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+    let curves: Vec<&Curve> = by_energy.into_iter().map(|(_, curve)| curve).collect();
+
     let (largest, others) = curves.split_first()?;
-    if others.len() > 1 && largest.is_sum_of(others, fewest) {
+    if others.len() > 1 && largest.is_sum_of(others, min_rows) {
         return Some(format!(
             "{} is the sum of {} and the others",
             largest.name, others[0].name
@@ -119,39 +174,11 @@ pub(in crate::layout) fn contradiction(
     if curves.len() > MOST_PAIRED {
         return None;
     }
-    let is_total = |one: &Curve| one.heading.is_total() || one.heading.is("mains");
+
     for (at, one) in curves.iter().enumerate() {
         for (next, other) in curves.iter().enumerate().skip(at + 1) {
-            let name = &one.name;
-            let other_name = &other.name;
-            if one.heading.has_words_of(&other.heading) && name != other_name {
-                return Some(format!(
-                    "{name} and {other_name} have almost the same name, and may be the same energy"
-                ));
-            } else if one.heading.cuts_across(&other.heading) && one.heading.names_same_as(&other.heading) {
-                return Some(format!(
-                    "{name} and {other_name} overlap, since one is a tariff and the other a phase"
-                ));
-            } else if finds_repeats
-                && !one.heading.is_sibling_of(&other.heading)
-                && one.is_sum_of(&[other], fewest)
-            {
-                return Some(format!("{other_name} repeats {name}"));
-            } else if accumulates(&one.amounts, &other.amounts, one.digit) {
-                return Some(format!("{name} is the running total of {other_name}"));
-            } else if let Some(finding) = one
-                .summarises(other)
-                .or_else(|| other.summarises(one))
-                .filter(|_| !one.heading.is_sibling_of(&other.heading))
-            {
+            if let Some(finding) = one.conflict(other, &curves[next + 1..], min_rows, repeats) {
                 return Some(finding);
-            } else if let Some(third) = curves[next + 1..]
-                .iter()
-                .find(|third| one.is_sum_of(&[other, third], fewest))
-            {
-                return Some(format!("{name} is the sum of {other_name} and {}", third.name));
-            } else if is_total(one) && !is_total(other) {
-                return Some(format!("{name} may contain {other_name}"));
             }
         }
     }

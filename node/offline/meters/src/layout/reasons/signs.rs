@@ -1,4 +1,5 @@
-//! Negative numbers in a drawn column are fed in, unless the file writes its consumption that way.
+//! Negative numbers in a drawn column are fed in, unless the file writes its consumption that way (manual,
+//! "Negative consumption").
 
 use std::collections::BTreeMap;
 
@@ -7,23 +8,37 @@ use crate::base::decision::{Assumption, Point, Strict};
 use crate::base::energy::Flow;
 use crate::layout::candidate::Candidate;
 use crate::layout::registers::{Registers, RowMeaning, RowType};
-use crate::layout::{Descriptors, Notes, Series, TimeColumns, suggest};
+use crate::layout::{Descriptors, Notes, Series, TimeColumns, has_minus, is_nonzero, suggest};
 
 /// A series is nearly always negative if it has this many negative numbers for each positive one.
 const NEGATIVE_TO_POSITIVE: usize = 9;
 
-/// Whether a row is drawn according to its type, and whether a layout states that. `None` if the type has no direction.
-type OfType = Option<(bool, bool)>;
+/// The direction of a row's values.
+#[derive(Clone, Copy, Default)]
+struct Direction {
+    is_drawn: bool,
+    /// Whether a layout states it.
+    is_stated: bool,
+}
+
+/// How many of a series' numbers are negative, not counting zeros.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Negative {
+    All,
+    NearlyAll,
+}
 
 /// Records a guess for each drawn series that is nearly always negative.
 pub(in crate::layout) fn review(
     table: &Candidate<'_>,
-    (when, series): (&TimeColumns, &[Series]),
-    (descriptors, registers): (&Descriptors, &Registers),
+    when: &TimeColumns,
+    series: &[Series],
+    descriptors: &Descriptors,
+    registers: &Registers,
     notes: &mut Notes,
 ) {
-    let types = types(table, descriptors, registers);
-    let has_types = types.iter().any(Option::is_some);
+    let of_types = directions_of_types(table, descriptors, registers);
+    let has_types = of_types.iter().any(Option::is_some);
     for one in series.iter().filter(|one| one.positive_is_fed_in.is_none()) {
         let (columns, name) = match when {
             TimeColumns::Day { times, .. } => {
@@ -36,16 +51,21 @@ pub(in crate::layout) fn review(
             ),
             _ => continue,
         };
-        let meaning =
-            |of_type: &OfType| of_type.unwrap_or((one.flow == Some(Flow::Drawn), one.is_flow_stated));
-        let rows = table.sample.rows.iter().zip(&types);
+
+        let of_column = Direction {
+            is_drawn: one.flow == Some(Flow::Drawn),
+            is_stated: one.is_flow_stated,
+        };
+        let directions = || of_types.iter().map(|of_type| of_type.unwrap_or(of_column));
+        let rows = table.sample.rows.iter().zip(directions());
         let cells = rows
-            .filter(|(_, of_type)| meaning(of_type).0)
+            .filter(|(_, direction)| direction.is_drawn)
             .flat_map(|(row, _)| columns.iter().filter_map(|column| row.get(*column)));
-        let Some(has_both_signs) = is_negative(cells, types.len() * columns.len()) else {
+        let Some(negative) = negative_share(cells, of_types.len() * columns.len()) else {
             continue;
         };
-        let point = if has_types || one.spare_for.is_some() || matches!(when, TimeColumns::Day { .. }) {
+
+        let point = if has_types || one.spare_for.is_some() || when.has_row_per_day() {
             Point::Other
         } else {
             Point::Sign(table.names[one.column].clone())
@@ -54,29 +74,33 @@ pub(in crate::layout) fn review(
             "inverted = [{}]",
             suggest::quoted(&table.names[one.column])
         ));
-        let is_stated = types
-            .iter()
-            .map(meaning)
-            .all(|(is_drawn, is_stated)| is_stated || !is_drawn);
+        let is_stated = directions().all(|direction| direction.is_stated || !direction.is_drawn);
         notes.decide(Assumption {
-            only_warns: has_both_signs && is_stated,
-            ..Assumption::inferred(point, sentence(table, &name, has_both_signs), option)
-                .strict(Strict::Passes)
+            only_warns: negative == Negative::NearlyAll && is_stated,
+            ..Assumption::inferred(point, sentence(table, &name, negative), option).strict(Strict::Passes)
         });
     }
 }
 
-/// What the type of each sampled row says.
-fn types(table: &Candidate<'_>, descriptors: &Descriptors, registers: &Registers) -> Vec<OfType> {
+/// The direction that each sampled row's type gives it, if any.
+fn directions_of_types(
+    table: &Candidate<'_>,
+    descriptors: &Descriptors,
+    registers: &Registers,
+) -> Vec<Option<Direction>> {
     if descriptors.register.is_none() && descriptors.kinds.is_empty() {
         return vec![None; table.sample.rows.len()];
     }
-    let mut known = BTreeMap::<Vec<&str>, OfType>::new();
+
+    let mut known = BTreeMap::<Vec<&str>, Option<Direction>>::new();
     let mut types = Vec::new();
     for row in &table.sample.rows {
         let read = || match registers.counts(&RowType::of(descriptors, row)) {
-            Ok(RowMeaning::Energy { flow, is_stated, .. }) => Some((flow? == Flow::Drawn, is_stated)),
-            _ => Some((false, false)),
+            Ok(RowMeaning::Energy { flow, is_stated, .. }) => Some(Direction {
+                is_drawn: flow? == Flow::Drawn,
+                is_stated,
+            }),
+            _ => Some(Direction::default()),
         };
         let key = RowType::cells(descriptors, row).collect();
         types.push(*known.entry(key).or_insert_with(read));
@@ -84,29 +108,39 @@ fn types(table: &Candidate<'_>, descriptors: &Descriptors, registers: &Registers
     types
 }
 
-/// If up to `most` cells are nearly always negative, whether any is positive.
-fn is_negative<'a>(cells: impl Iterator<Item = &'a String>, most: usize) -> Option<bool> {
+/// `None` unless the `cells`, of which there are up to `max_cells`, are nearly always negative.
+fn negative_share<'a>(cells: impl Iterator<Item = &'a String>, max_cells: usize) -> Option<Negative> {
     let mut negative = 0;
     let mut positive = 0;
-    for cell in cells.filter(|cell| cell.contains(|c| matches!(c, '1'..='9'))) {
-        if cell.trim_start().starts_with(['-', '\u{2212}']) {
+    for cell in cells.filter(|cell| is_nonzero(cell)) {
+        if has_minus(cell) {
             negative += 1;
         } else {
             positive += 1;
         }
         // An ordinary column is settled after a tenth of its cells.
-        if positive * NEGATIVE_TO_POSITIVE > most {
+        if positive * NEGATIVE_TO_POSITIVE > max_cells {
             return None;
         }
     }
-    (negative > 0 && negative >= positive * NEGATIVE_TO_POSITIVE).then_some(positive > 0)
+
+    if negative == 0 || negative < positive * NEGATIVE_TO_POSITIVE {
+        None
+    } else if positive > 0 {
+        Some(Negative::NearlyAll)
+    } else {
+        Some(Negative::All)
+    }
 }
 
 /// The guess in words. A layout's answer to either wording holds for the other, since the next file may have a positive value.
-fn sentence(table: &Candidate<'_>, name: &str, has_both_signs: bool) -> String {
-    let [all, most] = ["all", "nearly all"]
+fn sentence(table: &Candidate<'_>, name: &str, negative: Negative) -> String {
+    let [all, nearly_all] = ["all", "nearly all"]
         .map(|share| format!("{name} is fed in, since {share} its numbers are negative"));
-    let (fitting, other) = if has_both_signs { (most, all) } else { (all, most) };
+    let (fitting, other) = match negative {
+        Negative::All => (all, nearly_all),
+        Negative::NearlyAll => (nearly_all, all),
+    };
     if table.given.accepted.contains(&other) || table.given.denied.contains(&other) {
         other
     } else {

@@ -2,21 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::relations::{self, Curve, MOST_PAIRED};
+use super::relations::{self, Curve, MOST_PAIRED, Repeats};
 use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::heading::Heading;
 use crate::layout::candidate::Candidate;
-use crate::layout::{Descriptors, Notes, RowType, Series, Title, series, suggest};
+use crate::layout::series::{self, NumericColumns};
+use crate::layout::{HOUR, Notes, RowType, Series, suggest};
 
 /// Columns with fewer sampled values may agree by chance.
-const FEWEST_ROWS: usize = 4;
+const MIN_ROWS: usize = 4;
 /// A table with more columns than this is compared in only about as many rows, and without regard to rounding.
 const WIDE: usize = 64;
 
-struct Review<'a, 'b> {
-    table: &'a Candidate<'b>,
+struct Review<'a> {
+    table: &'a Candidate<'a>,
     /// The columns that may be energy, whether or not they are taken.
     possible: Vec<Series>,
     /// The first rows, by their type and their time.
@@ -27,12 +28,14 @@ struct Review<'a, 'b> {
 
 /// `series` are those of the `numeric` columns that are read.
 pub(in crate::layout) fn review_columns(
-    table: &Candidate<'_>,
-    (series, numeric): (&[Series], &[usize]),
-    (descriptors, title): (&Descriptors, &Title),
+    numeric: NumericColumns<'_>,
+    series: &[Series],
     step: i64,
     notes: &mut Notes,
 ) -> Result<(), Error> {
+    let table = numeric.table;
+
+    // That a spare has no further energy is a guess, unless a layout or its heading says so.
     for one in series {
         let heading = &table.headings[one.column];
         if let Some(of) = one.spare_for
@@ -43,39 +46,29 @@ pub(in crate::layout) fn review_columns(
             notes.guess_is_contained(table, one.column);
         }
     }
-    let taken: Vec<&Series> = series.iter().filter(|one| one.spare_for.is_none()).collect();
-    if numeric.len() == 1 {
+    if numeric.columns.len() == 1 {
         return Ok(());
     }
-    let mut order: Vec<usize> = (0..table.sample.head).collect();
-    order.sort_by_cached_key(|row| {
-        (
-            Vec::from_iter(RowType::cells(descriptors, &table.sample.rows[*row])),
-            table.times.get(*row),
-        )
-    });
-    let is_wide = numeric.len() > WIDE;
-    if is_wide {
-        order = order.iter().copied().step_by(order.len() / WIDE + 1).collect();
-    }
-    let review = Review {
-        is_wide,
-        table,
-        possible: series::possible(table, numeric, descriptors, title),
-        order,
-        step,
-    };
+
+    let review = Review::new(numeric, step);
+    let taken: Vec<&Series> = series.iter().filter(|one| one.spare_for.is_none()).collect();
     let mut sums = BTreeMap::<_, Vec<&Series>>::new();
     let mut labels = BTreeSet::new();
     for one in &taken {
         // Values under one label are never added up.
         if labels.insert((&one.meter, &one.label, one.flow == Some(Flow::FedIn))) {
-            let meter = one.meter.as_ref().filter(|_| !review.is_named_meter(one));
+            // Columns that are meters only by their headings are compared with each other.
+            let meter = if review.is_named_meter(one) {
+                None
+            } else {
+                one.meter.as_ref()
+            };
             sums.entry((meter, one.flow == Some(Flow::FedIn)))
                 .or_default()
                 .push(one);
         }
     }
+
     for sum in sums.values().filter(|sum| sum.len() > 1) {
         review.sum(sum, notes)?;
     }
@@ -85,7 +78,28 @@ pub(in crate::layout) fn review_columns(
         .try_for_each(|one| review.single(one))
 }
 
-impl Review<'_, '_> {
+impl<'a> Review<'a> {
+    fn new(numeric: NumericColumns<'a>, step: i64) -> Self {
+        let table = numeric.table;
+        let mut order: Vec<usize> = (0..table.sample.head).collect();
+        order.sort_by_cached_key(|row| {
+            let row_type = Vec::from_iter(RowType::cells(numeric.descriptors, &table.sample.rows[*row]));
+            (row_type, table.times.get(*row))
+        });
+
+        let is_wide = numeric.columns.len() > WIDE;
+        if is_wide {
+            order = order.iter().copied().step_by(order.len() / WIDE + 1).collect();
+        }
+        Self {
+            table,
+            possible: series::possible(numeric),
+            order,
+            is_wide,
+            step,
+        }
+    }
+
     fn heading(&self, one: &Series) -> &Heading {
         &self.table.headings[one.column]
     }
@@ -104,7 +118,7 @@ impl Review<'_, '_> {
 
     fn curve(&self, one: &Series) -> Curve {
         let hours = if one.is_power() {
-            self.step as f64 / 3_600.0
+            self.step as f64 / HOUR as f64
         } else {
             1.0
         };
@@ -122,47 +136,47 @@ impl Review<'_, '_> {
     fn ask(&self, about: &[&Series], finding: &str) -> Error {
         let all: Vec<usize> = self.possible.iter().map(|one| one.column).collect();
         let point = self.table.point(about.iter().map(|one| one.column));
-        Error::ask(
-            point,
-            format!("line {}: {finding}", self.table.line),
-            suggest::layout(self.table, &[], &all),
-        )
+        self.table
+            .ask(point, finding, suggest::layout(self.table, &[], &all))
     }
 
     /// Reviews columns of one direction that are all taken.
     fn sum(&self, sum: &[&Series], notes: &mut Notes) -> Result<(), Error> {
         let table = self.table;
         if sum.iter().all(|one| self.is_stated(one)) {
-            notes.settle(
-                if table.user.lists_values() {
-                    Reason::Stated
-                } else {
-                    Reason::Known
-                },
-                "sums",
-            );
+            let reason = if table.user.lists_values() {
+                Reason::Stated
+            } else {
+                Reason::Known
+            };
+            notes.settle(reason, "sums");
             return Ok(());
         }
+
+        // Tariffs add up, and so do phases, but not a tariff and a phase.
         let are_meters = self.is_named_meter(sum[0]);
-        if !are_meters
-            && sum.iter().all(|one| {
-                let own = self.heading(one);
-                let first = self.heading(sum[0]);
-                own.is_part() && own.names_same_as(first) && !own.cuts_across(first)
-            })
-        {
+        let first = self.heading(sum[0]);
+        let is_part = |own: &Heading| own.is_part() && own.names_same_as(first) && !own.cuts_across(first);
+        if !are_meters && sum.iter().all(|one| is_part(self.heading(one))) {
             notes.settle(Reason::Known, "which values add up");
             return Ok(());
         }
+
         // Members beside their total may have the same profile.
         let totals = table.headings.iter().filter(|heading| heading.is_total()).count();
         let has_total = are_meters && totals > sum.iter().filter(|one| self.heading(one).is_total()).count();
         // So may the meters of a saved layout, which are not added up.
         let are_assigned = are_meters && sum.iter().all(|one| one.is_listed);
+        let repeats = if has_total || are_assigned {
+            Repeats::Allowed
+        } else {
+            Repeats::Contradict
+        };
         let curves: Vec<Curve> = sum.iter().map(|one| self.curve(one)).collect();
-        if let Some(finding) = relations::contradiction(&curves, FEWEST_ROWS, !has_total && !are_assigned) {
+        if let Some(finding) = relations::contradiction(&curves, MIN_ROWS, repeats) {
             return Err(self.ask(sum, &finding));
         }
+
         if sum.iter().any(|one| !one.is_listed) {
             let what = if are_meters {
                 "each column is a meter, named after its heading".to_owned()
@@ -199,19 +213,20 @@ impl Review<'_, '_> {
                 ),
             ));
         }
+
         // A counter stands still for long, and exceeds any amount.
         if self.possible.len() > MOST_PAIRED || !heading.is_total() || heading.is_counter() {
             return Ok(());
         }
         let own = self.curve(one);
-        let others = self.possible.iter().filter(|other| {
+        let mut others = self.possible.iter().filter(|other| {
             other.column != one.column
                 && (&other.meter, other.quantity, other.is_power())
                     == (&one.meter, one.quantity, one.is_power())
         });
-        others
-            .filter_map(|other| own.summarises(&self.curve(other)))
-            .next()
-            .map_or(Ok(()), |finding| Err(self.ask(&[one], &finding)))
+        match others.find_map(|other| own.summarises(&self.curve(other))) {
+            Some(finding) => Err(self.ask(&[one], &finding)),
+            None => Ok(()),
+        }
     }
 }

@@ -4,16 +4,19 @@ use std::borrow::Cow;
 
 use crate::base::timestamp::{DateOrder, ParsedTime};
 use crate::layout::descriptors::Descriptors;
-use crate::layout::{TimeColumns, is_stamp};
+use crate::layout::{HOUR, TimeColumns, is_stamp};
+
+/// A time of day that goes back by more than this has passed midnight. A clock change sets it back by less.
+const MAX_SETBACK: i64 = 12 * HOUR;
 
 /// Fills in the meter, the register and the date of rows that leave them out.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fill {
-    /// Columns, and the last text in each.
+    /// The columns to fill, and the last text in each. The date is the first, if it is one of them.
     last: Vec<(usize, String)>,
-    /// The columns of the date and of the time of day, if they are two.
-    date_and_time: Option<(usize, usize)>,
     date: usize,
+    /// The column of the time of day, if that is not the date's.
+    time: Option<usize>,
     order: Option<DateOrder>,
     last_time: String,
 }
@@ -24,24 +27,21 @@ impl Fill {
         descriptors: &Descriptors,
         order: Option<DateOrder>,
     ) -> Self {
-        let date_and_time = match when {
-            TimeColumns::Between(at, _) | TimeColumns::One(at, _) => at
-                .time
-                .filter(|time| *time != at.date)
-                .map(|time| (at.date, time)),
-            TimeColumns::Hour { date, hour, .. } => Some((*date, *hour)),
+        let date = when.date();
+        let time = match when {
+            TimeColumns::Between(cell, _) | TimeColumns::One(cell, _) => {
+                cell.time.filter(|time| *time != date)
+            }
+            TimeColumns::Hour { hour, .. } => Some(*hour),
             TimeColumns::Day { .. } => None,
         };
-        let unit = descriptors
-            .units
-            .first()
-            .copied()
-            .filter(|_| descriptors.units.len() == 1);
+
+        // A date can be left out only beside a time of day.
         let columns = [
-            date_and_time.map(|(date, _)| date),
+            time.and(Some(date)),
             descriptors.meter,
             descriptors.register,
-            unit,
+            descriptors.only_unit(),
         ];
         Self {
             last: columns
@@ -49,8 +49,8 @@ impl Fill {
                 .flatten()
                 .map(|column| (column, String::new()))
                 .collect(),
-            date_and_time,
-            date: when.date(),
+            date,
+            time,
             order,
             last_time: String::new(),
         }
@@ -60,14 +60,16 @@ impl Fill {
     pub(crate) fn complete<'a>(&mut self, cells: &'a [String]) -> Option<Cow<'a, [String]>> {
         let cell = |column: usize| cells.get(column).map_or("", |cell| cell.trim());
         if !is_stamp(cell(self.date)) {
-            let (_, time) = self
-                .date_and_time
-                .filter(|(_, time)| cell(self.date).is_empty() && is_stamp(cell(*time)))?;
+            let time = self.time?;
+            if !cell(self.date).is_empty() || !is_stamp(cell(time)) {
+                return None;
+            }
             self.pass_midnight(cell(time))?;
         }
-        if let Some((_, time)) = self.date_and_time {
+        if let Some(time) = self.time {
             cell(time).clone_into(&mut self.last_time);
         }
+
         let mut row = Cow::Borrowed(cells);
         for (column, last) in &mut self.last {
             if !cell(*column).is_empty() {
@@ -83,12 +85,12 @@ impl Fill {
 
     /// Moves the remembered date on if the time of day has started again; `None` if no date is remembered.
     fn pass_midnight(&mut self, time: &str) -> Option<()> {
-        let date = &mut self.last.first_mut()?.1;
+        let (_, date) = self.last.first_mut()?;
         let day = ParsedTime::parse(date, self.order)?.date?;
         let seconds = |text: &str| ParsedTime::parse(text, None)?.seconds;
         if seconds(&self.last_time)
             .zip(seconds(time))
-            .is_some_and(|(last, now)| last - now > 12 * 3_600)
+            .is_some_and(|(last, next)| last - next > MAX_SETBACK)
         {
             *date = day.tomorrow().ok()?.to_string();
         }

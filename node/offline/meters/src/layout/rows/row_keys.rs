@@ -6,12 +6,16 @@ use crate::base::advice::Advice;
 use crate::base::decision::Point;
 use crate::base::error::Error;
 use crate::layout::candidate::Candidate;
-use crate::layout::registers::{Registers, RowMeaning, RowType};
+use crate::layout::registers::{Registers, RowType};
 use crate::layout::suggest::quoted;
 use crate::layout::{Descriptors, Series, TimeColumns, Title, clean};
 
-/// Columns that are examined at most.
-const MOST: usize = 32;
+/// At most this many unread columns are examined.
+const MAX_COLUMNS: usize = 32;
+/// A text with this many digits and no colon may be a meter's id.
+const MIN_ID_DIGITS: usize = 6;
+/// A question lists at most this many of a column's entries.
+const MAX_LISTED_ENTRIES: usize = 100;
 
 /// The columns of names or codes that vary, and that nothing explains.
 pub(in crate::layout) fn unread(
@@ -25,6 +29,7 @@ pub(in crate::layout) fn unread(
         TimeColumns::Day { times, .. } => read.extend(times.columns.keys()),
         _ => read.extend(series.iter().map(|one| one.column)),
     }
+
     let is_unread = |column: &usize| {
         let heading = &table.headings[*column];
         let is_figure = || {
@@ -43,7 +48,7 @@ pub(in crate::layout) fn unread(
             && !is_figure()
             && table.written(*column).is_none()
     };
-    (0..table.names.len()).filter(is_unread).take(MOST).collect()
+    table.columns().filter(is_unread).take(MAX_COLUMNS).collect()
 }
 
 /// Asks if the rows would be booked as one meter, although a column seems to name several.
@@ -61,7 +66,9 @@ pub(in crate::layout) fn ask_about_ids(
     if is_named || table.is_series || table.known.is_some() {
         return Ok(());
     }
-    let is_id = |text: &&str| !text.contains(':') && text.bytes().filter(u8::is_ascii_digit).count() >= 6;
+
+    let is_id =
+        |text: &&str| !text.contains(':') && text.bytes().filter(u8::is_ascii_digit).count() >= MIN_ID_DIGITS;
     for column in unread {
         let texts = table.texts(*column);
         let heading = &table.headings[*column];
@@ -81,15 +88,18 @@ pub(in crate::layout) fn conflict_question(
     descriptors: &Descriptors,
     registers: &Registers,
 ) -> Option<Error> {
-    unread.first()?;
+    if unread.is_empty() {
+        return None;
+    }
+
     let mut key = when.columns();
-    key.extend((0..table.names.len()).filter(|column| {
+    key.extend(table.columns().filter(|column| {
         descriptors.has(*column) && !descriptors.qualities.contains(column) && !unread.contains(column)
     }));
     let mut is_taken = BTreeMap::new();
     let mut groups = BTreeMap::<Vec<_>, Vec<&Vec<String>>>::new();
     for row in &table.sample.rows {
-        let counts = |kind: &RowType| matches!(registers.counts(kind), Ok(RowMeaning::Energy { .. }));
+        let counts = |kind: &RowType| registers.is_energy(kind);
         if *is_taken
             .entry(RowType::of(descriptors, row))
             .or_insert_with_key(counts)
@@ -101,7 +111,11 @@ pub(in crate::layout) fn conflict_question(
         }
     }
     groups.retain(|_, rows| rows.len() > 1);
-    groups.first_key_value()?;
+    if groups.is_empty() {
+        return None;
+    }
+
+    // Only a column whose entries repeat is a key. Of several, the coarsest is asked about.
     let separates = |column: &&usize| {
         table.texts(**column).len() * 2 <= table.sample.rows.len()
             && groups
@@ -116,7 +130,11 @@ pub(in crate::layout) fn conflict_question(
 }
 
 fn question(table: &Candidate<'_>, column: usize, texts: &BTreeSet<&str>) -> Error {
-    let texts: Vec<String> = texts.iter().take(100).map(|text| quoted(&clean(text))).collect();
+    let texts: Vec<String> = texts
+        .iter()
+        .take(MAX_LISTED_ENTRIES)
+        .map(|text| quoted(&clean(text)))
+        .collect();
     let found = format!(
         "line {}: {} has different entries, such as {}",
         table.line,
@@ -133,6 +151,7 @@ fn question(table: &Candidate<'_>, column: usize, texts: &BTreeSet<&str>) -> Err
             )),
         );
     }
+
     // Only a column of text is found by its entries.
     let columns = if table.is_numeric(column) {
         columns + ", "

@@ -10,24 +10,37 @@ use crate::heading::Heading;
 use crate::layout::Notes;
 use crate::layout::candidate::Candidate;
 use crate::layout::descriptors::Descriptors;
-use crate::layout::reasons::relations::{self, Curve};
+use crate::layout::reasons::relations::{self, Curve, Repeats};
 use crate::layout::registers::{Registers, RowMeaning, RowType};
 use crate::layout::suggest::{self, quoted};
 
 /// Registers with fewer sampled values may agree by chance.
-const FEWEST_ROWS: usize = 12;
+const MIN_ROWS: usize = 12;
 /// Sums whose numbers are compared. The meters of a file have the same kinds of register.
 const MOST_COMPARED: usize = 8;
 
-/// `default_flow` is the direction of rows that name none, and `powers` are the `types` in a unit of power.
+/// A type of row in a sum.
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    row: &'a RowType,
+    /// It is a register with its own direction and no tariff or phase, so strict reading must accept the sum.
+    is_strict: bool,
+}
+
+/// Reviews the `types` of row, whose numbers are in `column`. `default_flow` is the direction of those that
+/// name none.
 pub(super) fn review(
-    line: u64,
-    (registers, default_flow): (&Registers, Option<Flow>),
-    (types, powers): (&BTreeSet<RowType>, &BTreeSet<RowType>),
-    curves: &dyn Fn(&[&RowType]) -> Vec<Curve>,
+    table: &Candidate<'_>,
+    descriptors: &Descriptors,
+    registers: &Registers,
+    types: &BTreeSet<RowType>,
+    default_flow: Option<Flow>,
+    column: usize,
     notes: &mut Notes,
 ) -> Result<(), Error> {
-    let mut sums = BTreeMap::<_, BTreeMap<String, (&RowType, bool)>>::new();
+    // Rows with different labels add up if they have the same meter, direction, rank and kind of unit.
+    let powers = power_types(table, descriptors);
+    let mut sums = BTreeMap::<_, BTreeMap<String, Member<'_>>>::new();
     for row in types {
         let Ok(RowMeaning::Energy {
             flow,
@@ -39,6 +52,7 @@ pub(super) fn review(
         else {
             continue;
         };
+
         let is_part = Heading::read(&label).is_part();
         if rank.is_part && !is_part {
             notes.decide(Assumption::guess(
@@ -46,14 +60,17 @@ pub(super) fn review(
                 format!("{label} is counted in the rows of the total"),
             ));
         }
-        if let Some(direction) = flow.or(default_flow).filter(|_| !label.is_empty()) {
+        if let Some(direction) = flow.or(default_flow)
+            && !label.is_empty()
+        {
             let is_power = unit.is_some_and(Unit::is_power) || powers.contains(row);
             let is_strict = flow.is_some() && !is_part && !row.register.is_empty();
             sums.entry((&row.meter, direction == Flow::Drawn, rank, is_power))
                 .or_default()
-                .insert(label, (row, is_strict));
+                .insert(label, Member { row, is_strict });
         }
     }
+
     sums.retain(|_, sum| sum.len() > 1);
     for (number, sum) in sums.values().enumerate() {
         let headings: Vec<Heading> = sum.keys().map(|label| Heading::read(label)).collect();
@@ -64,17 +81,20 @@ pub(super) fn review(
             notes.settle(Reason::Known, "which values add up");
             continue;
         }
-        let mut members: Vec<(&RowType, bool)> = sum.values().copied().collect();
-        members.sort_by_key(|(_, is_strict)| !is_strict);
-        let rows: Vec<&RowType> = members.iter().map(|(row, _)| *row).collect();
-        if number < MOST_COMPARED
-            && let Some(finding) = relations::contradiction(&curves(&rows), FEWEST_ROWS, true)
-        {
-            let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());
-            let point = Point::Registers(rows.iter().map(|row| row.name()).collect());
-            return Err(Error::ask(point, format!("line {line}: {finding}"), advice));
+
+        let mut members: Vec<Member<'_>> = sum.values().copied().collect();
+        members.sort_by_key(|member| !member.is_strict);
+        let rows: Vec<&RowType> = members.iter().map(|member| member.row).collect();
+        if number < MOST_COMPARED {
+            let curves = curves(table, descriptors, column, &rows);
+            if let Some(finding) = relations::contradiction(&curves, MIN_ROWS, Repeats::Contradict) {
+                let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());
+                let point = Point::Registers(rows.iter().map(|row| row.name()).collect());
+                return Err(table.ask(point, finding, advice));
+            }
         }
-        for (row, is_strict) in &members[1..] {
+
+        for Member { row, is_strict } in &members[1..] {
             let first = rows[0].name();
             let name = row.name();
             let option = Advice::layout(format!("registers = {{ {} = \"ignore\" }}", quoted(&name)));
@@ -93,12 +113,7 @@ pub(super) fn review(
 }
 
 /// The sampled numbers of a column for each of these types of row, aligned by time.
-pub(super) fn curves(
-    table: &Candidate<'_>,
-    descriptors: &Descriptors,
-    column: usize,
-    types: &[&RowType],
-) -> Vec<Curve> {
+fn curves(table: &Candidate<'_>, descriptors: &Descriptors, column: usize, types: &[&RowType]) -> Vec<Curve> {
     let mut by_time = BTreeMap::new();
     for ((row, time), number) in table
         .sample
@@ -112,6 +127,7 @@ pub(super) fn curves(
             by_time.entry(time).or_insert_with(|| vec![None; types.len()])[at] = number;
         }
     }
+
     let curve = |(at, row): (usize, &&RowType)| {
         Curve::new(
             row.name(),
@@ -120,4 +136,25 @@ pub(super) fn curves(
         )
     };
     types.iter().enumerate().map(curve).collect()
+}
+
+/// The types whose sampled rows all have a unit of power in the table's only column of units.
+fn power_types(table: &Candidate<'_>, descriptors: &Descriptors) -> BTreeSet<RowType> {
+    let Some(column) = descriptors.only_unit() else {
+        return BTreeSet::new();
+    };
+    let mut units = table.texts(column);
+    units.retain(|text| Heading::read(text).unit().is_some_and(Unit::is_power));
+
+    let mut power = BTreeSet::new();
+    let mut other = BTreeSet::new();
+    if !units.is_empty() {
+        for row in &table.sample.rows {
+            let is_power = row.get(column).is_some_and(|unit| units.contains(unit.trim()));
+            let types = if is_power { &mut power } else { &mut other };
+            types.insert(RowType::of(descriptors, row));
+        }
+    }
+    power.retain(|row| !other.contains(row));
+    power
 }

@@ -1,11 +1,12 @@
 //! Checks the sampled registers and types, and returns a question for an ambiguous one.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::row_sums;
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point};
-use crate::base::energy::{Flow, Unit};
+use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::heading::Heading;
 use crate::heading::exclusions::{Exclusion, is_volume};
@@ -18,6 +19,9 @@ use crate::layout::series::Series;
 use crate::layout::suggest::{self, flow_name, quoted};
 use crate::layout::{Notes, TimeColumns};
 
+/// The kilowatt-hours in a cubic metre of gas.
+const GAS_KWH_PER_CUBIC_METRE: Range<f64> = 8.0..13.0;
+
 /// Australian retailers name registers by their NEM12 suffix: `E1` is drawn, `B1` and `10309#B1` are fed in.
 fn flow_of_suffix(register: &str) -> Option<Flow> {
     match register.rsplit('#').next()?.as_bytes() {
@@ -29,12 +33,12 @@ fn flow_of_suffix(register: &str) -> Option<Flow> {
 
 /// Whether a column of row types names directions.
 pub(in crate::layout) fn has_directions(table: &Candidate<'_>, descriptors: &Descriptors) -> bool {
-    let says =
+    let is_direction =
         |text: &str| Heading::read(text).has_direction_word() || table.options.registers.contains_key(text);
     descriptors
         .kinds
         .iter()
-        .any(|column| table.texts(*column).into_iter().any(says))
+        .any(|column| table.texts(*column).into_iter().any(is_direction))
 }
 
 /// What the rows' registers mean. Asks where one of them doesn't say which way its energy flowed, and nothing else does.
@@ -45,13 +49,15 @@ pub(in crate::layout) fn registers(
     when: &TimeColumns,
     notes: &mut Notes,
 ) -> Result<Registers, Error> {
+    // Cleaning a row's cells allocates, so it is done once for each way of writing them.
     let mut seen = BTreeSet::new();
-    let rows = table
-        .sample
-        .rows
-        .iter()
-        .filter(|row| seen.insert(RowType::cells(descriptors, row).collect::<Vec<_>>()));
-    let types: BTreeSet<RowType> = rows.map(|row| RowType::of(descriptors, row)).collect();
+    let mut types = BTreeSet::new();
+    for row in &table.sample.rows {
+        if seen.insert(Vec::from_iter(RowType::cells(descriptors, row))) {
+            types.insert(RowType::of(descriptors, row));
+        }
+    }
+
     let heading_flow = series
         .first()
         .and_then(|one| one.flow)
@@ -61,6 +67,7 @@ pub(in crate::layout) fn registers(
         .units
         .iter()
         .any(|unit| table.cells(*unit).any(is_volume));
+
     // An inverter without a meter writes 0 for the grid.
     let is_of_grid = |row: &&RowType| registers.is_one_of_four(row, [Quantity::Imported, Quantity::Exported]);
     let grid: BTreeSet<&RowType> = types.iter().filter(is_of_grid).collect();
@@ -73,47 +80,68 @@ pub(in crate::layout) fn registers(
         Some(saved) => saved.takes_grid,
         None => registers.prefers_grid && !grid.is_empty() && table.sample.rows.iter().any(is_metered),
     };
-    for row in types.iter().filter(|_| table.saved.is_none() && !table.is_series) {
-        registers
-            .choices
-            .entry(row.meter.clone())
-            .or_default()
-            .push(row.clone());
+
+    if table.saved.is_none() && !table.is_series {
+        for row in &types {
+            let choices = registers.choices.entry(row.meter.clone()).or_default();
+            choices.push(row.clone());
+        }
     }
-    if let ([one], false) = (series, matches!(when, TimeColumns::Day { .. })) {
-        registers.gas = gas(table, descriptors, one);
+    if let [only] = series
+        && !when.has_row_per_day()
+    {
+        registers.gas = gas(table, descriptors, only);
     }
-    for (text, flow) in registers.reinterpreted() {
-        let other = flow_name(if flow == Flow::Drawn {
-            Flow::FedIn
-        } else {
-            Flow::Drawn
-        });
-        let option = Advice::layout(format!("registers = {{ {} = \"{other}\" }}", quoted(text)));
-        notes.decide(Assumption::inferred(
-            Point::Registers(vec![text.to_owned()]),
-            format!("{text} is {}", flow_name(flow).replace('-', " ")),
-            option,
-        ));
-    }
+
+    note_ambiguous(&registers, notes);
     ask_about_remainders(table, descriptors, series, &types)?;
     ask_about_totals(table, descriptors, &registers, &types)?;
-    let curves = |rows: &[&RowType]| row_sums::curves(table, descriptors, series[0].column, rows);
-    let powers = power_types(table, descriptors);
     if !table.is_series {
+        let column = series[0].column;
         row_sums::review(
-            table.line,
-            (&registers, heading_flow),
-            (&types, &powers),
-            &curves,
+            table,
+            descriptors,
+            &registers,
+            &types,
+            heading_flow,
+            column,
             notes,
         )?;
     }
+    ask_about_doubts(table, descriptors, series, &registers, &types, heading_flow)?;
+    Ok(registers)
+}
+
+/// Records which way texts such as `Lieferung` are read.
+fn note_ambiguous(registers: &Registers, notes: &mut Notes) {
+    for (text, flow) in registers.reinterpreted() {
+        let opposite = flow_name(match flow {
+            Flow::Drawn => Flow::FedIn,
+            Flow::FedIn => Flow::Drawn,
+        });
+        notes.decide(Assumption::inferred(
+            Point::Registers(vec![text.to_owned()]),
+            format!("{text} is {}", flow_name(flow).replace('-', " ")),
+            Advice::layout(format!("registers = {{ {} = \"{opposite}\" }}", quoted(text))),
+        ));
+    }
+}
+
+/// Asks about the first type of row whose medium or direction is unclear, or that overlaps another.
+fn ask_about_doubts(
+    table: &Candidate<'_>,
+    descriptors: &Descriptors,
+    series: &[Series],
+    registers: &Registers,
+    types: &BTreeSet<RowType>,
+    heading_flow: Option<Flow>,
+) -> Result<(), Error> {
     let has_directions = has_directions(table, descriptors);
     let needs_flow = series.iter().any(|one| one.flow.is_none());
     let takes_nothing = types
         .iter()
         .all(|row| matches!(registers.counts(row), Ok(RowMeaning::Nothing { .. })));
+    let is_lone_battery = |reason| reason == Exclusion::Battery && takes_nothing;
     let doubt = |row: &RowType| match registers.counts(row) {
         Err(text) => Some((text, "could be electricity or something else")),
         Ok(RowMeaning::Energy { flow: None, .. })
@@ -123,51 +151,45 @@ pub(in crate::layout) fn registers(
                 || has_directions && !row.kinds.iter().any(|kind| Heading::read(kind).is_electricity());
             is_unclear.then(|| (row.name(), "could be drawn or fed in"))
         }
-        Ok(RowMeaning::Nothing { what, reason }) if reason == Exclusion::Battery && takes_nothing => {
+        Ok(RowMeaning::Nothing { what, reason }) if is_lone_battery(reason) => {
             Some((what, "is a battery's energy, and the table has nothing else"))
         }
-        _ => registers
-            .overlapping(row)
-            .then(|| (row.name(), "is one of several quantities that overlap")),
+        _ if registers.overlapping(row) => Some((row.name(), "is one of several quantities that overlap")),
+        _ => None,
     };
     let Some((text, why)) = types.iter().find_map(doubt) else {
-        return Ok(registers);
+        return Ok(());
     };
-    let mut each = BTreeMap::new();
+
+    // The advice lists every type, and leaves those open that are in doubt.
     let overlapping: BTreeSet<&String> = types
         .iter()
         .filter(|row| registers.overlapping(row))
         .map(|row| &row.meter)
         .collect();
-    for row in &types {
+    let mut meanings = BTreeMap::new();
+    for row in types {
         let (name, meaning) = match registers.counts(row) {
             Err(text) => (text, None),
+            Ok(RowMeaning::Energy { .. }) if overlapping.contains(&row.meter) => (row.name(), None),
             Ok(RowMeaning::Energy { flow, .. }) => {
                 let flow = flow.or(flow_of_suffix(&row.register)).or(heading_flow);
-                (
-                    row.name(),
-                    flow.filter(|_| !overlapping.contains(&row.meter)).map(flow_name),
-                )
+                (row.name(), flow.map(flow_name))
             }
-            Ok(RowMeaning::Nothing { what, reason }) => (
-                what,
-                Some("ignore").filter(|_| reason != Exclusion::Battery || !takes_nothing),
-            ),
+            Ok(RowMeaning::Nothing { what, reason }) if is_lone_battery(reason) => (what, None),
+            Ok(RowMeaning::Nothing { what, .. }) => (what, Some("ignore")),
         };
         // Another meter's rows of the same name may differ.
-        let said = each.entry(name).or_insert(meaning);
-        *said = meaning.filter(|_| *said == meaning);
+        let earlier = meanings.entry(name).or_insert(meaning);
+        if *earlier != meaning {
+            *earlier = None;
+        }
     }
-    let layout = suggest::registers(&each);
-    let column = descriptors
-        .register
-        .or(descriptors.kinds.first().copied())
-        .unwrap_or_default();
-    Err(Error::ask(
-        Point::Registers(each.into_keys().collect()),
-        format!("line {}: {text:?} in {} {why}", table.line, table.name(column)),
-        layout,
-    ))
+
+    let advice = suggest::registers(&meanings);
+    let column = descriptors.register.or(descriptors.kinds.first().copied());
+    let finding = format!("{text:?} in {} {why}", table.name(column.unwrap_or_default()));
+    Err(table.ask(Point::Registers(meanings.into_keys().collect()), finding, advice))
 }
 
 /// Asks if a community's member has rows for the community's share and for the rest, but none for the whole.
@@ -184,6 +206,7 @@ fn ask_about_remainders(
         .filter(is_open)
         .map(|row| (row, Heading::read(&row.register)))
         .collect();
+
     for (share, _) in open.iter().filter(|(_, heading)| heading.is_community_share()) {
         let is_drawn = |(row, heading): &&(&RowType, Heading)| {
             row.meter == share.meter && !heading.is_derived() && heading.flow() == Some(Flow::Drawn)
@@ -195,13 +218,14 @@ fn ask_about_remainders(
         let Some((rest, _)) = best.filter(|(_, heading)| heading.measure() == Measure::Rest) else {
             continue;
         };
+
         let mut numbers = table.sample.rows.iter().zip(table.numbers(series[0].column));
         if numbers.any(|(row, number)| number > Some(0.0) && RowType::of(descriptors, row) == **share) {
-            return Err(Error::ask(
+            return Err(table.ask(
                 Point::Registers(vec![rest.register.clone(), share.register.clone()]),
                 format!(
-                    "line {}: {:?} is only the part that the community did not cover",
-                    table.line, rest.register
+                    "{:?} is only the part that the community did not cover",
+                    rest.register
                 ),
                 Advice::layout(format!(
                     "registers = {{ {} = \"drawn\", {} = \"drawn\" }}",
@@ -224,6 +248,7 @@ fn ask_about_totals(
     let Some(meter) = descriptors.meter else {
         return Ok(());
     };
+
     let is_total = |text: &&str| {
         let name = Heading::read(text);
         name.is_total()
@@ -233,13 +258,8 @@ fn ask_about_totals(
                 .any(|word| name.is(word))
     };
     let mut totals = BTreeSet::new();
-    let is_name = |column: &usize| {
-        *column == meter
-            || ["name", "device"]
-                .iter()
-                .any(|word| table.headings[*column].is(word))
-    };
-    for column in (0..table.names.len()).filter(is_name) {
+    let is_name = |column: &usize| *column == meter || table.has_word(*column, &["name", "device"]);
+    for column in table.columns().filter(is_name) {
         let names: BTreeSet<&str> = table.texts(column).into_iter().filter(is_total).collect();
         let rows = table
             .sample
@@ -248,6 +268,7 @@ fn ask_about_totals(
             .filter(|row| row.get(column).is_some_and(|cell| names.contains(cell.trim())));
         totals.extend(rows.map(|row| RowType::of(descriptors, row)));
     }
+
     let flow = |row: &RowType| match registers.counts(row) {
         Ok(RowMeaning::Energy { flow, .. }) => {
             Some(flow.or(Heading::read(&row.meter).flow()).unwrap_or(Flow::Drawn))
@@ -265,11 +286,10 @@ fn ask_about_totals(
     let Some(total) = totals.iter().find(has_parts) else {
         return Ok(());
     };
-    Err(Error::ask(
+    Err(table.ask(
         Point::Registers(types.iter().map(|row| row.meter.clone()).collect()),
         format!(
-            "line {}: {:?} in {} may be the sum of the other rows",
-            table.line,
+            "{:?} in {} may be the sum of the other rows",
             total.meter,
             table.name(meter)
         ),
@@ -277,54 +297,41 @@ fn ask_about_totals(
     ))
 }
 
-/// The types whose sampled rows all have a unit of power in the table's only column of units.
-fn power_types(table: &Candidate<'_>, descriptors: &Descriptors) -> BTreeSet<RowType> {
-    let [column] = descriptors.units[..] else {
-        return BTreeSet::new();
-    };
-    let mut units = table.texts(column);
-    units.retain(|text| Heading::read(text).unit().is_some_and(Unit::is_power));
-    let mut power = BTreeSet::new();
-    let mut other = BTreeSet::new();
-    if !units.is_empty() {
-        for row in &table.sample.rows {
-            let is_power = row.get(column).is_some_and(|unit| units.contains(unit.trim()));
-            let types = if is_power { &mut power } else { &mut other };
-            types.insert(RowType::of(descriptors, row));
-        }
-    }
-    power.retain(|row| !other.contains(row));
-    power
-}
-
 /// The meters that count gas and give each value twice: as a volume, and as about ten times as many kilowatt-hours.
 fn gas(table: &Candidate<'_>, descriptors: &Descriptors, series: &Series) -> BTreeSet<RowType> {
+    #[derive(Default)]
+    struct Sums {
+        /// `None` if no row has a volume.
+        volume: Option<f64>,
+        energy: f64,
+    }
+
     let Some(unit) = series
         .unit_column
         .filter(|unit| table.cells(*unit).any(is_volume))
     else {
         return BTreeSet::new();
     };
-    let mut sums = BTreeMap::<RowType, (f64, f64)>::new();
+
+    let mut by_type = BTreeMap::<RowType, Sums>::new();
     for (row, number) in table.sample.rows[..table.sample.head]
         .iter()
         .zip(table.numbers(series.column))
     {
-        let (volume, energy) = sums
-            .entry(RowType::of(descriptors, row))
-            .or_insert((f64::NAN, 0.0));
+        let sums = by_type.entry(RowType::of(descriptors, row)).or_default();
         if row.get(unit).is_some_and(|unit| is_volume(unit)) {
-            *volume = volume.max(0.0) + number.unwrap_or(0.0);
+            sums.volume = Some(sums.volume.unwrap_or(0.0).max(0.0) + number.unwrap_or(0.0));
         } else {
-            *energy += number.unwrap_or(0.0);
+            sums.energy += number.unwrap_or(0.0);
         }
     }
-    // A meter with an id of its own measures one medium.
-    let is_gas = |row: &RowType, (volume, energy): (f64, f64)| {
-        !row.meter.is_empty() && volume >= 0.0 || (8.0..13.0).contains(&(energy / volume))
-    };
-    sums.into_iter()
-        .filter(|(row, sums)| is_gas(row, *sums))
-        .map(|(row, _)| row)
-        .collect()
+
+    by_type.retain(|row, sums| {
+        sums.volume.is_some_and(|volume| {
+            // A meter with an id of its own measures one medium.
+            let has_own_id = !row.meter.is_empty() && volume >= 0.0;
+            has_own_id || GAS_KWH_PER_CUBIC_METRE.contains(&(sums.energy / volume))
+        })
+    });
+    by_type.into_keys().collect()
 }

@@ -8,8 +8,12 @@ use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::Flow;
 use crate::base::key::Key;
 use crate::heading::quantity::Quantity;
-use crate::layout::Notes;
 use crate::layout::candidate::Candidate;
+use crate::layout::{Notes, has_minus};
+
+/// Production is written negative if its negative numbers add up to this many times its positive ones, which
+/// are then standby consumption at night.
+const PRODUCTION_TO_STANDBY: f64 = 20.0;
 
 /// Whether a column's positive numbers are fed in, if the layout says what its signs mean.
 pub(super) fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> {
@@ -20,6 +24,13 @@ pub(super) fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> 
 
 /// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`, `Lieferung` beside `Einspeisung`.
 pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
+    if all
+        .iter()
+        .any(|one| one.quantity.map(Quantity::flow) == Some(Flow::Drawn))
+    {
+        return;
+    }
+
     let heading = |one: &Series| &table.headings[one.column];
     let is_exported =
         |one: &&Series| one.quantity == Some(Quantity::Exported) && !heading(one).is_ambiguous();
@@ -31,19 +42,17 @@ pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut
             .entry((one.meter.clone(), heading(one).topic()))
             .or_insert(one.column);
     }
-    let has_drawn = all
-        .iter()
-        .any(|one| one.quantity.map(Quantity::flow) == Some(Flow::Drawn));
-    for one in all.iter_mut().filter(|one| !one.is_listed && !has_drawn) {
+
+    for one in all.iter_mut().filter(|one| !one.is_listed) {
         let own = heading(one);
         let is_plain =
             own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
         let counterpart = if own.is_ambiguous() {
             by_meter.get(&one.meter)
+        } else if is_plain {
+            by_topic.get(&(one.meter.clone(), own.subject()))
         } else {
-            by_topic
-                .get(&(one.meter.clone(), own.subject()))
-                .filter(|_| is_plain)
+            None
         };
         if let Some(other) = counterpart {
             one.flow = Some(Flow::Drawn);
@@ -65,12 +74,11 @@ pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut
 pub(in crate::layout) fn find_signs(table: &Candidate<'_>, series: &mut [Series], notes: &mut Notes) {
     for one in series.iter_mut().filter(|one| one.flow == Some(Flow::FedIn)) {
         if table.given.negative_flow(&table.names[one.column]).is_some()
-            || !table
-                .cells(one.column)
-                .any(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
+            || !table.cells(one.column).any(has_minus)
         {
             continue;
         }
+
         let numbers = table.numbers(one.column);
         let sum = |sign: f64| {
             numbers
@@ -82,8 +90,8 @@ pub(in crate::layout) fn find_signs(table: &Candidate<'_>, series: &mut [Series]
         let positive = sum(1.0);
         let negative = sum(-1.0);
         if positive > 0.0 && negative > 0.0 {
-            // Production may be written negative, with a little standby consumption at night.
-            let is_positive = one.quantity != Some(Quantity::Made) || negative < 20.0 * positive;
+            let is_positive =
+                one.quantity != Some(Quantity::Made) || negative < PRODUCTION_TO_STANDBY * positive;
             one.positive_is_fed_in = Some(is_positive);
             if is_positive {
                 notes.decide(

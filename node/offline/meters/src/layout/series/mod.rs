@@ -3,6 +3,8 @@
 mod direction;
 mod not_energy;
 
+use std::collections::BTreeMap;
+
 use super::candidate::Candidate;
 use super::descriptors::{Descriptors, describing};
 use super::title::Title;
@@ -15,12 +17,48 @@ use crate::base::number::{DecimalMark, is_number, split_unit};
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
 use crate::heading::quantity::Quantity;
-use crate::heading::rank::Rank;
-use crate::options::{Column, Values};
+use crate::heading::rank::{Form, Rank};
+use crate::options::Column;
 pub(super) use direction::find_signs;
 use direction::{infer_drawn, stated_sign};
-use not_energy::other;
+use not_energy::exclusion;
 pub(super) use not_energy::{has_measurement_unit, may_count};
+
+/// This many rows make a table of numbers one of values, though no heading says so.
+const MIN_ROWS_WITHOUT_KNOWN_HEADING: usize = 8;
+
+/// A table's numeric columns, with what describes them.
+#[derive(Clone, Copy)]
+pub(super) struct NumericColumns<'a> {
+    pub(super) table: &'a Candidate<'a>,
+    /// In ascending order.
+    pub(super) columns: &'a [usize],
+    pub(super) descriptors: &'a Descriptors,
+    pub(super) title: &'a Title,
+}
+
+impl NumericColumns<'_> {
+    /// The column of units that describes `column`, if the table has several.
+    fn own_unit_column(self, column: usize) -> Option<usize> {
+        if self.descriptors.units.len() <= 1 {
+            return None;
+        }
+        describing(&self.descriptors.units, column, self.columns)
+    }
+
+    /// The column with each row's unit. A single one doesn't override the units in several headings of
+    /// energy.
+    fn unit_column(self, column: usize) -> Option<usize> {
+        let headings = &self.table.headings;
+        let columns = self.columns.iter();
+        let mut energies = columns.filter(|other| headings[**other].may_be_energy());
+        if self.descriptors.units.len() == 1 && headings[column].unit().is_some() && energies.nth(1).is_some()
+        {
+            return None;
+        }
+        describing(&self.descriptors.units, column, self.columns)
+    }
+}
 
 /// A column of values.
 #[derive(Clone, Debug, Default)]
@@ -44,7 +82,7 @@ pub(crate) struct Series {
     /// `None` if no sampled number has a fraction.
     pub(crate) mark: Option<DecimalMark>,
     pub(crate) rank: Rank,
-    /// The column that has the same energy and comes first.
+    /// If it is a *spare*: the preferred column with the same energy, whose gaps it fills.
     pub(crate) spare_for: Option<usize>,
     /// If its signs give the direction: whether the positive ones are fed in.
     pub(crate) positive_is_fed_in: Option<bool>,
@@ -60,35 +98,27 @@ impl Series {
     ) -> Result<Self, Error> {
         let options = table.options;
         let column = times.columns.keys().next().copied().unwrap_or_default();
-        let pattern = |column: usize| {
-            toml::Value::from(day_rows::split_number(&table.names[column]).unwrap_or_default().0)
-        };
         if let Some(rival) = times.rival {
-            return Err(Error::ask(
+            let [own, rival] = [column, rival].map(|column| {
+                let (pattern, _) = day_rows::split_number(&table.names[column]).unwrap_or_default();
+                toml::Value::from(pattern)
+            });
+            return Err(table.ask(
                 Point::Other,
-                format!(
-                    "line {}: each day has the columns {} and {}. Read the file once for each, ignoring the other",
-                    table.line,
-                    pattern(column),
-                    pattern(rival)
-                ),
-                Advice::layout(format!("columns = {{ {} = \"ignore\" }}", pattern(rival))),
+                format!("each day has the columns {own} and {rival}. Read the file once for each, ignoring the other"),
+                Advice::layout(format!("columns = {{ {rival} = \"ignore\" }}")),
             ));
         }
+
         let heading = &table.headings[column];
-        let own = heading.flow().map(|flow| {
-            (
-                heading
-                    .label
-                    .replace(|c: char| c.is_ascii_digit() || c == '_', " ")
-                    .trim()
-                    .to_owned(),
-                Some(flow),
-            )
-        });
-        let (label, flow) = own
-            .or(title.label.clone())
-            .unwrap_or_else(|| ("energy".to_owned(), None));
+        let (label, flow) = if let Some(flow) = heading.flow() {
+            let without_number = heading
+                .label
+                .replace(|c: char| c.is_ascii_digit() || c == '_', " ");
+            (without_number.trim().to_owned(), Some(flow))
+        } else {
+            title.label.clone().unwrap_or_else(|| ("energy".to_owned(), None))
+        };
         Ok(Self {
             column,
             label,
@@ -109,10 +139,24 @@ impl Series {
     pub(crate) fn is_power(&self) -> bool {
         self.unit.is_some_and(Unit::is_power)
     }
+
+    /// Its form as far as its unit shows it. Counters are told from amounts later.
+    pub(super) fn form(&self) -> Form {
+        if self.is_power() {
+            Form::Power
+        } else {
+            Form::Profile
+        }
+    }
 }
 
-/// Rows that make a table of numbers one of values, though no heading says so.
-const MANY: usize = 8;
+pub(super) fn by_meter(series: Vec<Series>) -> BTreeMap<Option<String>, Vec<Series>> {
+    let mut meters = BTreeMap::<_, Vec<_>>::new();
+    for one in series {
+        meters.entry(one.meter.clone()).or_default().push(one);
+    }
+    meters
+}
 
 /// Whether a column has numbers, or should have by its heading. One that is empty so far may fill up later.
 pub(super) fn has_values(table: &Candidate<'_>, column: usize) -> bool {
@@ -122,73 +166,71 @@ pub(super) fn has_values(table: &Candidate<'_>, column: usize) -> bool {
         is_number(cell)
             || cell.starts_with(|c: char| c.is_ascii_digit()) && ParsedTime::parse(cell, None).is_none()
     };
-    match table.cells(column).next() {
-        None if table
-            .saved
-            .is_some_and(|saved| saved.fallbacks.values().any(|of| *of == table.names[column])) =>
-        {
-            true
-        }
-        None => !table.sample.is_complete && (is_expected || heading.meter.is_some()),
-        Some(_) => table.is_numeric(column) || is_expected && table.cells(column).any(is_amount),
+    if !table.is_empty(column) {
+        return table.is_numeric(column) || is_expected && table.cells(column).any(is_amount);
     }
+
+    // An empty column stays if a saved fallback fills its gaps.
+    let has_fallback = table
+        .saved
+        .is_some_and(|saved| saved.fallbacks.values().any(|of| *of == table.names[column]));
+    has_fallback || !table.sample.is_complete && (is_expected || heading.meter.is_some())
 }
 
-/// The columns of numbers that are metered values by their headings, and those whose headings say nothing known.
-pub(super) fn series(
-    table: &Candidate<'_>,
-    numbers: &[usize],
-    descriptors: &Descriptors,
-    title: &Title,
-    notes: &mut Notes,
-) -> (Vec<Series>, Vec<Series>) {
-    let mut columns = Vec::new();
+/// The columns that neither a layout nor their own heading excludes. Lists the others as skipped, except
+/// those that the user has given a role.
+fn without_excluded(numeric: NumericColumns<'_>, notes: &mut Notes) -> Vec<usize> {
+    let table = numeric.table;
     // A known layout ignores a column because it takes another one of the same direction.
     let is_replaced = |column: usize| {
         let flow = table.headings[column].flow();
         let has_it = |other: &usize| {
             table
                 .listed(*other)
-                .is_some_and(|said| said.flow.or(table.headings[*other].flow()) == flow)
+                .is_some_and(|values| values.flow.or(table.headings[*other].flow()) == flow)
         };
-        flow.is_none() || table.user.lists_values() || numbers.iter().any(has_it)
+        flow.is_none() || table.user.lists_values() || numeric.columns.iter().any(has_it)
     };
-    for column in numbers.iter().copied() {
-        match (
-            table.role(column),
-            other(table, column, numbers, descriptors, title),
-        ) {
+
+    let mut kept = Vec::new();
+    for column in numeric.columns.iter().copied() {
+        let name = || table.name(column);
+        match (table.role(column), exclusion(numeric, column)) {
             (Some(Column::Quality { .. }), _) => {}
             (Some(Column::Role(_)), _) if table.user.column(&table.names[column]).is_some() => {}
-            (Some(Column::Role(_)), None) if !is_replaced(column) => columns.push(column),
-            (Some(Column::Role(_)), reason) => notes.skip(
-                Reason::Known,
-                table.name(column),
-                reason.unwrap_or("not metered energy in this portal's layout"),
-            ),
-            (Some(Column::Values(_)), _) if title.is_total(column) => notes.skip(
-                Reason::Known,
-                format!("totals of {}", table.name(column)),
-                "sum of other columns",
-            ),
-            (Some(Column::Values(_)), _) => columns.push(column),
-            (None, _) if table.user.lists_values() => notes.skip(
-                Reason::Stated,
-                table.name(column),
-                "not in the layout's `columns`",
-            ),
+            (Some(Column::Role(_)), None) if !is_replaced(column) => kept.push(column),
+            (Some(Column::Role(_)), reason) => {
+                let why = reason.unwrap_or("not metered energy in this portal's layout");
+                notes.skip(Reason::Known, name(), why);
+            }
+            (Some(Column::Values(_)), _) if numeric.title.is_total(column) => {
+                let what = format!("totals of {}", name());
+                notes.skip(Reason::Known, what, "sum of other columns");
+            }
+            (Some(Column::Values(_)), _) => kept.push(column),
+            (None, _) if table.user.lists_values() => {
+                notes.skip(Reason::Stated, name(), "not in the layout's `columns`");
+            }
+            // A car's battery may be charged through the meter.
             (None, Some(reason))
                 if table.headings[column].may_be_battery_load() && !table.is_zero(column) =>
             {
                 notes.omit(table, column, Reason::Guessed, reason);
             }
-            (None, Some(reason)) => notes.skip(Reason::Known, table.name(column), reason),
-            (None, None) => columns.push(column),
+            (None, Some(reason)) => notes.skip(Reason::Known, name(), reason),
+            (None, None) => kept.push(column),
         }
     }
-    let describe = |column: &usize| describe(table, *column, (descriptors, numbers), title);
-    let mut all: Vec<Series> = columns.iter().map(describe).collect();
+    kept
+}
+
+/// The columns that are metered values by their headings, and those whose headings say nothing known.
+pub(super) fn classify(numeric: NumericColumns<'_>, notes: &mut Notes) -> (Vec<Series>, Vec<Series>) {
+    let NumericColumns { table, title, .. } = numeric;
+    let columns = without_excluded(numeric, notes);
+    let mut all: Vec<Series> = columns.iter().map(|column| describe(numeric, *column)).collect();
     infer_drawn(table, &mut all, notes);
+
     let is_known = |one: &Series| {
         let heading = &table.headings[one.column];
         let has_cell_unit = table.cells(one.column).any(|cell| split_unit(cell).1.is_some());
@@ -200,9 +242,11 @@ pub(super) fn series(
             || title.meter_above(one.column).is_some() && heading.label.is_empty()
             || title.unit_above(one.column).is_some()
     };
+
     // Where no heading says anything known, they may be names of houses.
     let named = all.iter().filter(|one| one.column < table.width).count();
-    let is_nameless = (named == 1 || table.sample.rows.len() >= MANY) && !all.iter().any(is_known);
+    let is_nameless = (named == 1 || table.sample.rows.len() >= MIN_ROWS_WITHOUT_KNOWN_HEADING)
+        && !all.iter().any(is_known);
     let has_layout = table.known.is_some() && all.iter().any(|one| one.is_listed);
     let is_taken = |one: &Series| {
         if has_layout {
@@ -212,7 +256,8 @@ pub(super) fn series(
         }
     };
     let (mut found, unknown): (Vec<_>, Vec<_>) = all.into_iter().partition(is_taken);
-    // Of one column the user knows best.
+
+    // The user's direction overrides the heading of a single column.
     if let ([one], Some(flow)) = (&mut found[..], table.user.flow) {
         one.flow = Some(flow);
         one.is_flow_stated = true;
@@ -221,100 +266,87 @@ pub(super) fn series(
 }
 
 /// All columns that a layout might list as values, whichever it does list.
-pub(super) fn possible(
-    table: &Candidate<'_>,
-    numbers: &[usize],
-    descriptors: &Descriptors,
-    title: &Title,
-) -> Vec<Series> {
-    let is_possible = |column: &&usize| match table.role(**column) {
+pub(super) fn possible(numeric: NumericColumns<'_>) -> Vec<Series> {
+    let table = numeric.table;
+    let is_possible = |column: &usize| match table.role(*column) {
         Some(role) => matches!(role, Column::Values(_)),
         None => {
-            may_count(&table.headings[**column])
-                || table.headings[**column].may_be_battery_load()
-                || other(table, **column, numbers, descriptors, title).is_none()
+            let heading = &table.headings[*column];
+            may_count(heading) || heading.may_be_battery_load() || exclusion(numeric, *column).is_none()
         }
     };
-    numbers
-        .iter()
-        .filter(is_possible)
-        .map(|column| describe(table, *column, (descriptors, numbers), title))
-        .collect()
+    let columns = numeric.columns.iter().copied().filter(is_possible);
+    columns.map(|column| describe(numeric, column)).collect()
 }
 
 /// What layout, title and heading say of a column.
-pub(super) fn describe(
-    table: &Candidate<'_>,
-    column: usize,
-    (descriptors, numbers): (&Descriptors, &[usize]),
-    title: &Title,
-) -> Series {
+pub(super) fn describe(numeric: NumericColumns<'_>, column: usize) -> Series {
+    let NumericColumns { table, title, .. } = numeric;
     let heading = &table.headings[column];
-    let said = table.listed(column).cloned().unwrap_or_else(Values::default);
+    let listed = table.listed(column).cloned().unwrap_or_default();
     let (prefix, rest) = split_prefix(&heading.label);
-    let titled = title
-        .label
-        .as_ref()
-        .filter(|_| heading.flow().is_none() && descriptors.register.is_none());
-    let is_shared = descriptors.units.len() == 1 && numbers.len() > 1 && heading.unit().is_some();
-    let unit_column = describing(&descriptors.units, column, numbers).filter(|_| {
-        !is_shared
-            || numbers
-                .iter()
-                .filter(|other| table.headings[**other].may_be_energy())
-                .nth(1)
-                .is_none()
-    });
+
+    // The title's label and direction apply only where neither the heading nor the rows have their own.
+    let is_unlabelled = heading.flow().is_none() && numeric.descriptors.register.is_none();
+    let titled = if is_unlabelled { title.label.as_ref() } else { None };
+    let of_file = title
+        .flow_above(column)
+        .or(heading.flow())
+        .or(titled.and_then(|(_, flow)| *flow));
+    let flow = listed.flow.or(of_file).or(table.options.flow);
+
+    Series {
+        column,
+        meter: listed
+            .meter
+            .or(title.meter_above(column))
+            .or_else(|| heading.meter.clone())
+            .or(prefix),
+        label: listed
+            .label
+            .or_else(|| titled.map(|(label, _)| label.clone()))
+            .unwrap_or(rest),
+        unit: unit(numeric, column),
+        flow,
+        quantity: heading.quantity(),
+        is_flow_stated: listed.flow.is_some() || flow.is_some() && flow == table.options.flow,
+        is_listed: table.listed(column).is_some(),
+        is_flow_saved: table.is_only_saved(column) && table.options.flow.is_none(),
+        positive_is_fed_in: stated_sign(table, column),
+        unit_column: numeric.unit_column(column),
+        quality_column: describing(&numeric.descriptors.qualities, column, numeric.columns),
+        ..Series::default()
+    }
+}
+
+/// A column's unit. Only the user's entry for this column overrides what the file says about it (manual,
+/// "What a file states wins").
+fn unit(numeric: NumericColumns<'_>, column: usize) -> Option<Unit> {
+    let NumericColumns { table, title, .. } = numeric;
+    let heading = &table.headings[column];
     let of_column = || {
-        let texts = table.texts(unit_column.filter(|_| descriptors.units.len() > 1)?);
-        Heading::read(texts.first().filter(|_| texts.len() == 1)?).unit()
+        let texts = table.texts(numeric.own_unit_column(column)?);
+        if texts.len() != 1 {
+            return None;
+        }
+        Heading::read(texts.first()?).unit()
     };
     let of_cells = || {
         let mut units = table.cells(column).filter_map(|cell| split_unit(cell).1);
         units.next().filter(|first| units.all(|unit| unit == *first))
     };
-    let of_peak = table
-        .options
-        .peak_kw
-        .as_ref()
-        .filter(|_| heading.is("pload"))
-        .map(|_| Unit::KW);
-    let of_file = title
-        .flow_above(column)
-        .or(heading.flow())
-        .or(titled.and_then(|(_, flow)| *flow));
-    let flow = said.flow.or(of_file).or(table.options.flow);
-    Series {
-        column,
-        meter: said
-            .meter
-            .or(title.meter_above(column))
-            .or_else(|| heading.meter.clone())
-            .or(prefix),
-        label: said
-            .label
-            .or_else(|| titled.map(|(label, _)| label.clone()))
-            .unwrap_or(rest),
-        unit: table
-            .own_unit(column)
-            .or(heading.unit())
-            .or_else(of_column)
-            .or(title.unit_above(column))
-            .or_else(of_cells)
-            .or(said.unit)
-            .or(table.options.unit)
-            .or(title.unit)
-            .or(of_peak),
-        flow,
-        quantity: heading.quantity(),
-        is_flow_stated: said.flow.is_some() || flow.is_some() && flow == table.options.flow,
-        is_listed: table.listed(column).is_some(),
-        is_flow_saved: table.is_only_saved(column) && table.options.flow.is_none(),
-        positive_is_fed_in: stated_sign(table, column),
-        unit_column,
-        quality_column: describing(&descriptors.qualities, column, numbers),
-        ..Series::default()
-    }
+    let is_share_of_peak = table.options.peak_kw.is_some() && heading.is("pload");
+
+    table
+        .own_unit(column)
+        .or(heading.unit())
+        .or_else(of_column)
+        .or(title.unit_above(column))
+        .or_else(of_cells)
+        .or(table.listed(column).and_then(|values| values.unit))
+        .or(table.options.unit)
+        .or(title.unit)
+        .or(is_share_of_peak.then_some(Unit::KW))
 }
 
 /// Whether a column's heading says nothing known, and so is the name of a house or a member.
@@ -330,29 +362,27 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
     if series.len() > 1 && series.iter().all(|one| is_name(table, one)) {
         for one in series {
             let label = &table.headings[one.column].label;
-            one.meter = Some(
-                if label.is_empty() {
-                    &table.names[one.column]
-                } else {
-                    label
-                }
-                .clone(),
-            );
+            let name = if label.is_empty() {
+                &table.names[one.column]
+            } else {
+                label
+            };
+            one.meter = Some(name.clone());
         }
     }
 }
 
 /// `DE_KN_residential1_grid_import` is a meter and what it counts; `Verbrauch` only the latter.
 fn split_prefix(label: &str) -> (Option<String>, String) {
-    let mut at = 0;
+    let has_digit = |text: &str| text.bytes().any(|byte| byte.is_ascii_digit());
+    let mut word_start = 0;
     for (place, _) in label.match_indices('_') {
         let before = &label[..place];
         let after = &label[place + 1..];
-        if label[at..place].bytes().any(|b| b.is_ascii_digit()) && !after.bytes().any(|b| b.is_ascii_digit())
-        {
+        if has_digit(&label[word_start..place]) && !has_digit(after) {
             return (Some(before.to_owned()), after.to_owned());
         }
-        at = place + 1;
+        word_start = place + 1;
     }
     (None, label.to_owned())
 }

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
+use crate::layout::{DAY, HOUR, QUARTER_HOUR};
 
-const DAY: i64 = 86_400;
-/// Fewer columns than this are no day.
-const FEWEST: usize = 23;
+/// A day has at least this many columns: its hours when clocks go forward.
+const MIN_COLUMNS: usize = 23;
 
 /// What the columns of a day are.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Times {
     /// Seconds from midnight to where each column's time begins.
     pub(crate) columns: BTreeMap<usize, i64>,
-    /// How long it takes.
+    /// The seconds that each column covers.
     pub(crate) step: i64,
     /// They are counted from midnight, also where the clock was changed since.
     pub(crate) is_counted: bool,
@@ -23,6 +23,13 @@ pub(crate) struct Times {
     pub(crate) rival: Option<usize>,
 }
 
+/// A column whose heading has a number.
+struct Numbered {
+    column: usize,
+    number: i64,
+}
+
+/// The times of the columns, if their headings are times of day or plain numbers of intervals.
 pub(in crate::layout) fn times(names: &[String]) -> Option<Times> {
     by_clock(names).or_else(|| by_number(names))
 }
@@ -30,58 +37,56 @@ pub(in crate::layout) fn times(names: &[String]) -> Option<Times> {
 /// `00:00-00:15`, `00:00`; or `00:15` to `24:00`, which name ends. They may be in brackets.
 fn by_clock(names: &[String]) -> Option<Times> {
     let mut is_span = false;
-    let mut columns: BTreeMap<usize, i64> = names
-        .iter()
-        .enumerate()
-        .filter_map(|(column, name)| {
-            let bare = name
-                .trim()
-                .strip_prefix(['[', '('])
-                .and_then(|rest| rest.strip_suffix([']', ')']));
-            let written =
-                ParsedTime::parse(bare.unwrap_or(name), None).filter(|written| written.date.is_none())?;
+    let mut columns = BTreeMap::new();
+    for (column, name) in names.iter().enumerate() {
+        let bare = name
+            .trim()
+            .strip_prefix(['[', '('])
+            .and_then(|rest| rest.strip_suffix([']', ')']));
+        if let Some(written) = ParsedTime::parse(bare.unwrap_or(name), None)
+            && written.date.is_none()
+        {
             is_span |= written.is_span;
-            Some((column, written.seconds?))
-        })
-        .collect();
-    if columns.len() < FEWEST {
+            columns.extend(written.seconds.map(|seconds| (column, seconds)));
+        }
+    }
+    if columns.len() < MIN_COLUMNS {
         return None;
     }
+
+    // The median isn't moved by a last column `00:00`, or by a repeated hour.
     let times: Vec<i64> = columns.values().copied().collect();
-    let mut steps: Vec<i64> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
-    steps.sort_unstable();
-    let step = steps[steps.len() / 2];
+    let mut distances: Vec<i64> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
+    distances.sort_unstable();
+    let step = distances[distances.len() / 2];
+
     let names_ends = !is_span && times[0] == step && times[times.len() - 1] % DAY == 0;
     if names_ends {
-        columns
-            .values_mut()
-            .for_each(|time| *time = (*time - step).rem_euclid(DAY));
+        for time in columns.values_mut() {
+            *time = (*time - step).rem_euclid(DAY);
+        }
     }
-    let is_counted = false;
     (step > 0).then_some(Times {
         columns,
         step,
-        is_counted,
+        is_counted: false,
         rival: None,
     })
 }
 
 /// `1` to `24`, `H01` to `H24`, `0` to `23`; or numbers of quarter-hours.
 fn by_number(names: &[String]) -> Option<Times> {
-    let numbers: Vec<(usize, i64)> = names
-        .iter()
-        .enumerate()
-        .filter_map(|(column, name)| {
-            let plain = words(name).concat();
-            let digits = plain.trim_start_matches(|c: char| c.is_alphabetic());
-            let is_hour = matches!(
-                &plain[..plain.len() - digits.len()],
-                "" | "h" | "he" | "hour" | "hora" | "q" | "v"
-            );
-            Some((column, digits.parse().ok().filter(|_| is_hour)?))
-        })
-        .collect();
-    counted(numbers)
+    let numbered = names.iter().enumerate().filter_map(|(column, name)| {
+        let plain = words(name).concat();
+        let digits = plain.trim_start_matches(|c: char| c.is_alphabetic());
+        let prefix = &plain[..plain.len() - digits.len()];
+        if !matches!(prefix, "" | "h" | "he" | "hour" | "hora" | "q" | "v") {
+            return None;
+        }
+        let number = digits.parse().ok()?;
+        Some(Numbered { column, number })
+    });
+    counted(numbered.collect())
 }
 
 /// Numbers with a unit, a direction or a word for an interval: `kWh_1` to `kWh_48`, `HH01`, `Period 1 (kWh)`.
@@ -93,9 +98,10 @@ pub(super) fn named(names: &[String], is_ignored: impl Fn(usize) -> bool) -> Opt
         .filter(|(column, _)| !is_ignored(*column))
     {
         if let Some((pattern, number)) = split_number(name) {
-            runs.entry(pattern).or_default().push((column, number));
+            runs.entry(pattern).or_default().push(Numbered { column, number });
         }
     }
+
     let mut found = runs.into_iter().filter_map(|(pattern, numbers)| {
         let times = counted(numbers)?;
         let heading = Heading::read(&pattern.replace('*', " "));
@@ -119,24 +125,29 @@ pub(in crate::layout) fn split_number(name: &str) -> Option<(String, i64)> {
 }
 
 /// The times of columns whose numbers count the intervals of a day.
-fn counted(numbers: Vec<(usize, i64)>) -> Option<Times> {
-    let first = numbers.first()?.1;
-    let is_count = numbers
+fn counted(headings: Vec<Numbered>) -> Option<Times> {
+    let first = headings.first()?.number;
+    if !headings
         .iter()
         .zip(first..)
-        .all(|((_, number), place)| *number == place);
-    let step = match (first, numbers.len()) {
-        (0 | 1, 23..=25) => 3_600,
-        (0 | 1, 46..=50) => 1_800,
-        (0 | 1, 92..=100) => 900,
+        .all(|(heading, expected)| heading.number == expected)
+    {
+        return None;
+    }
+
+    // A day has 23 to 25 hours.
+    let step = match (first, headings.len()) {
+        (0 | 1, 23..=25) => HOUR,
+        (0 | 1, 46..=50) => HOUR / 2,
+        (0 | 1, 92..=100) => QUARTER_HOUR,
         _ => return None,
     };
-    let is_counted = i64::try_from(numbers.len()).is_ok_and(|count| count * step > DAY);
-    let columns = numbers
+    let is_counted = i64::try_from(headings.len()).is_ok_and(|count| count * step > DAY);
+    let starts = headings
         .into_iter()
-        .map(|(column, number)| (column, (number - first) * step));
-    is_count.then(|| Times {
-        columns: columns.collect(),
+        .map(|heading| (heading.column, (heading.number - first) * step));
+    Some(Times {
+        columns: starts.collect(),
         step,
         is_counted,
         rival: None,

@@ -1,4 +1,5 @@
-//! Detects how a table tells time.
+//! Detects how a table tells time. [`time_columns`] chooses the columns, and the other modules handle special
+//! ways of writing times. How long each value lasts is decided in `interval::step`.
 
 pub(super) mod day_rows;
 pub(super) mod end_dates;

@@ -7,8 +7,11 @@ use crate::base::decision::{Assumption, Key, Reason, Strict};
 use crate::base::error::Error;
 use crate::base::step::STEPS;
 use crate::base::timestamp::IntervalLabel;
-use crate::layout::Notes;
 use crate::layout::candidate::Candidate;
+use crate::layout::{DAY, HOUR, MINUTE, Notes, SHORTEST_DAY};
+
+/// The hours of the day on which clocks go back.
+const MAX_HOURS: i64 = 25;
 
 fn numbers(table: &Candidate<'_>, column: usize) -> BTreeSet<i64> {
     table
@@ -28,17 +31,21 @@ pub(super) fn highest(table: &Candidate<'_>, column: usize) -> i64 {
 /// The seconds of an interval; `None` if the numbers fit no whole day.
 pub(in crate::layout) fn step(table: &Candidate<'_>, column: usize) -> Option<i64> {
     let highest = highest(table, column);
-    if highest <= 25 && table.headings[column].is_hour() {
-        return Some(3_600);
+    if highest <= MAX_HOURS && table.headings[column].is_hour() {
+        return Some(HOUR);
     }
-    let given = table.options.step_minutes.map(|minutes| i64::from(minutes) * 60);
-    let fills_day = |step: &i64| (23 * 3_600 / step - 1..=25 * 3_600 / step).contains(&highest);
-    STEPS
-        .into_iter()
-        .find(|step| given.map_or_else(|| fills_day(step), |given| given == *step))
+    if let Some(minutes) = table.options.step_minutes {
+        return STEPS
+            .into_iter()
+            .find(|step| *step == i64::from(minutes) * MINUTE);
+    }
+
+    // A day has 23 to 25 hours, and the numbers may begin with 0.
+    let fills_day = |step: &i64| (SHORTEST_DAY / step - 1..=MAX_HOURS * HOUR / step).contains(&highest);
+    STEPS.into_iter().find(fills_day)
 }
 
-/// Whether the numbers count from 0, and so name starts, or from 1.
+/// Whether the numbers count from 0, and so name starts, or from 1. Also notes or asks for their step.
 pub(in crate::layout) fn label(
     table: &Candidate<'_>,
     column: usize,
@@ -46,31 +53,28 @@ pub(in crate::layout) fn label(
 ) -> Result<IntervalLabel, Error> {
     let name = table.name(column);
     let Some(step) = step(table, column) else {
-        let question = format!("line {}: {name} numbers intervals of unknown length", table.line);
-        return Err(Error::ask(
-            Key::Step,
-            question,
-            Advice::either(Key::Step, "15", "30"),
-        ));
+        let finding = format!("{name} numbers intervals of unknown length");
+        return Err(table.ask(Key::Step, finding, Advice::either(Key::Step, "15", "30")));
     };
     if table.options.step_minutes.is_none() {
         notes.decide(
             Assumption::inferred(
                 Key::Step,
-                format!("{name} numbers each day's intervals of {} minutes", step / 60),
+                format!("{name} numbers each day's intervals of {} minutes", step / MINUTE),
                 Advice::key(Key::Step),
             )
-            .because(Reason::Proved.only_if(highest(table, column) * step >= 86_400 - step))
+            .because(Reason::Proved.only_if(highest(table, column) * step >= DAY - step))
             .strict(Strict::Refuses),
         );
     }
+
     match (table.options.stamp, numbers(table, column).first()) {
         (Some(given), _) => Ok(given),
         (None, Some(0)) => Ok(IntervalLabel::Start),
         (None, Some(1)) => Ok(IntervalLabel::End),
-        _ => Err(Error::ask(
+        _ => Err(table.ask(
             Key::Stamp,
-            format!("line {}: {name} could count from 0 or from 1", table.line),
+            format!("{name} could count from 0 or from 1"),
             Advice::set(Key::Stamp, "start")
                 .then(" for 0, or ", Advice::set(Key::Stamp, "end"))
                 .remark(" for 1"),

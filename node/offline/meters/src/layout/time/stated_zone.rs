@@ -8,10 +8,11 @@ use crate::base::error::Error;
 use crate::base::timestamp::ParsedTime;
 use crate::base::zone::{self, Stated};
 use crate::layout::candidate::Candidate;
-use crate::layout::{Notes, TimeColumns, Title};
+use crate::layout::{DAY, Notes, TimeColumns, Title};
 use crate::output::report::Skipped;
 
-/// The zone of a table's local times, if the file states one. `preferred` is the name to use for it if that is the same clock.
+/// The zone of a table's local times, if the file states one (manual, "What a file states wins"). `preferred`
+/// is the name to use for it if that is the same clock.
 pub(in crate::layout) fn find(
     table: &Candidate<'_>,
     when: &TimeColumns,
@@ -23,7 +24,9 @@ pub(in crate::layout) fn find(
         .columns()
         .into_iter()
         .map(|column| table.names[column].as_str());
-    let columns = (0..table.names.len()).filter(|column| table.headings[*column].is_time_zone());
+    let columns = table
+        .columns()
+        .filter(|column| table.headings[*column].is_time_zone());
     let cells: Vec<String> = columns
         .map(|column| Vec::from_iter(table.texts(column)).join(", "))
         .collect();
@@ -34,6 +37,7 @@ pub(in crate::layout) fn find(
             .find(|part| !part.is_empty())?;
         ParsedTime::parse(cell, None)?.offset.is_none().then_some(label)
     });
+
     let mut texts = headings
         .chain(labels)
         .chain(cells.iter().map(String::as_str))
@@ -41,19 +45,9 @@ pub(in crate::layout) fn find(
     let Some((text, stated)) = texts.find_map(|text| Some((text, Stated::of(text)?))) else {
         return Ok(None);
     };
-    // Each week of the year from the first row on.
+
     let first = table.times.iter().flatten().next().copied().unwrap_or(0);
-    let offsets = |name: &str| -> Option<Vec<i32>> {
-        let zone = zone::named(name)?;
-        (0..53)
-            .map(|week| {
-                Some(
-                    zone.to_offset(Timestamp::from_second(first + week * 604_800).ok()?)
-                        .seconds(),
-                )
-            })
-            .collect()
-    };
+    let offsets = |zone: &str| weekly_offsets(zone, first);
     let given = table.options.time_zone.as_deref();
     let problem = match (stated, given) {
         (Stated::Zone(zone), _) => {
@@ -62,14 +56,12 @@ pub(in crate::layout) fn find(
                 .or(preferred)
                 .filter(|other| offsets(other).is_none_or(|own| Some(own) == offsets(zone)));
             if let (None, Some(other)) = (same, &table.user.time_zone) {
-                notes.skipped.push(
-                    Skipped::new(
-                        Reason::Known,
-                        format!("the time zone {other}"),
-                        format!("the file says {text}"),
-                    )
-                    .of_rows(),
+                let skipped = Skipped::new(
+                    Reason::Known,
+                    format!("the time zone {other}"),
+                    format!("the file says {text}"),
                 );
+                notes.skipped.push(skipped.of_rows());
             }
             return Ok(Some(same.unwrap_or(zone).to_owned()));
         }
@@ -86,9 +78,19 @@ pub(in crate::layout) fn find(
         (Stated::Offset(_), Some(zone)) => format!("contradicts the time zone {zone}"),
         (Stated::Offset(_), None) => "could hold all year, or change in summer".to_owned(),
     };
-    Err(Error::ask(
+    Err(table.ask(
         Key::Zone,
-        format!("line {}: {text} {problem}", table.line),
+        format!("{text} {problem}"),
         Advice::example(Key::Zone, "UTC+1").then(" or ", Advice::set(Key::Zone, "Europe/Vienna")),
     ))
+}
+
+/// A zone's offsets from UTC in seconds, for each week of the year from the Unix time `first` on.
+fn weekly_offsets(zone: &str, first: i64) -> Option<Vec<i32>> {
+    let zone = zone::named(zone)?;
+    let offset = |week: i64| {
+        let time = Timestamp::from_second(first + week * 7 * DAY).ok()?;
+        Some(zone.to_offset(time).seconds())
+    };
+    (0..53).map(offset).collect()
 }

@@ -6,13 +6,21 @@ use jiff::ToSpan as _;
 use jiff::civil::Date;
 use jiff::tz::Offset;
 
+use super::{day_rows, periods};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point, Strict};
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
 use crate::input::time_format;
 use crate::layout::candidate::Candidate;
-use crate::layout::{day_rows, periods};
+use crate::layout::{DAY, HOUR, MINUTE, is_nonzero};
 use crate::options::{Column, Role};
+
+/// The largest distance of a time zone from UTC, in seconds.
+pub(in crate::layout) const MAX_ZONE_SHIFT: i64 = 14 * HOUR;
+/// Numbers of a day's intervals reach at least this, as hours that count from 0 do.
+const MIN_HIGHEST_PERIOD: i64 = 23;
+/// A table of numbered intervals has more rows than this for each date.
+const MIN_ROWS_PER_DATE: usize = 4;
 
 /// What a date without a time names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +81,11 @@ impl TimeCell {
         }
     }
 
+    /// Whether it is a time of day alone, as in a profile. Its column then stands for the date too.
+    pub(in crate::layout) fn has_no_date(self) -> bool {
+        self.time == Some(self.date)
+    }
+
     /// What the date's cell says, and the time's if it has one of its own.
     pub(crate) fn read(
         self,
@@ -85,12 +98,13 @@ impl TimeCell {
                 ParsedTime::parse_end(cell, order)
             } else if self.midnight_ends_day {
                 let time = ParsedTime::parse(cell, order)?;
-                let seconds = time.seconds.filter(|seconds| *seconds > 0).or(Some(86_400));
+                let seconds = time.seconds.filter(|seconds| *seconds > 0).or(Some(DAY));
                 Some(ParsedTime { seconds, ..time })
             } else {
                 ParsedTime::parse(cell, order)
             }
         };
+
         match self.time.filter(|time| *time != self.date) {
             Some(time) => {
                 let mut date = parse(self.date, false)?;
@@ -174,6 +188,15 @@ pub(crate) enum TimeColumns {
 }
 
 impl TimeColumns {
+    /// Whether each row has one timestamp, which leaves the length of its interval open.
+    pub(in crate::layout) fn is_single(&self) -> bool {
+        matches!(self, Self::One(..))
+    }
+
+    pub(in crate::layout) fn has_row_per_day(&self) -> bool {
+        matches!(self, Self::Day { .. })
+    }
+
     /// The column in which every row of values has something.
     pub(crate) fn date(&self) -> usize {
         match self {
@@ -184,10 +207,7 @@ impl TimeColumns {
 
     /// Whether a row has a number other than 0, in the columns of a day's intervals or else in those of the `series`.
     pub(crate) fn has_energy(&self, mut series: impl Iterator<Item = usize>, row: &[String]) -> bool {
-        let has_energy = |column: usize| {
-            row.get(column)
-                .is_some_and(|cell| cell.contains(|c| matches!(c, '1'..='9')))
-        };
+        let has_energy = |column: usize| row.get(column).is_some_and(|cell| is_nonzero(cell));
         match self {
             Self::Day { times, .. } => times.columns.keys().copied().any(has_energy),
             _ => series.any(has_energy),
@@ -205,46 +225,56 @@ impl TimeColumns {
     }
 }
 
-/// Columns with moments of one kind, and the ends that their headings name.
-type Stamps = Vec<(usize, Option<IntervalLabel>)>;
-
-/// The largest distance of a time zone from UTC, in seconds.
-pub(in crate::layout) const MAX_ZONE_SHIFT: i64 = 14 * 3_600;
+/// A column of dates, times or both.
+#[derive(Clone, Copy)]
+pub(in crate::layout) struct TimeColumn {
+    pub(in crate::layout) column: usize,
+    /// The end of an interval that its role or heading names.
+    label: Option<IntervalLabel>,
+}
 
 /// All columns that could say when.
 #[derive(Clone, Default)]
 pub(in crate::layout) struct Found {
-    pub(in crate::layout) dates: Stamps,
-    pub(in crate::layout) times: Stamps,
+    pub(in crate::layout) dates: Vec<TimeColumn>,
+    pub(in crate::layout) times: Vec<TimeColumn>,
     /// Those with both a date and a time.
-    pub(in crate::layout) both: Stamps,
+    pub(in crate::layout) timestamps: Vec<TimeColumn>,
     /// The numbers of the hours of the first of the `dates`.
     pub(in crate::layout) hour: Option<usize>,
 }
 
+/// The end of an interval that a column's role or heading names.
+pub(in crate::layout) fn stated_label(table: &Candidate<'_>, column: usize) -> Option<IntervalLabel> {
+    match table.role(column) {
+        Some(Column::Role(Role::Start)) => Some(IntervalLabel::Start),
+        Some(Column::Role(Role::End)) => Some(IntervalLabel::End),
+        _ => table.headings[column].names(),
+    }
+}
+
 pub(in crate::layout) fn find(table: &Candidate<'_>) -> Found {
     let mut found = Found::default();
-    for column in 0..table.names.len() {
-        let said = table.role(column);
+    for column in table.columns() {
         if !matches!(
-            said,
+            table.role(column),
             None | Some(Column::Role(Role::Start | Role::End | Role::Date))
         ) {
             continue;
         }
-        let heading = &table.headings[column];
-        let names = match said {
-            Some(Column::Role(Role::Start)) => Some(IntervalLabel::Start),
-            Some(Column::Role(Role::End)) => Some(IntervalLabel::End),
-            _ => heading.names(),
-        };
+
+        let label = stated_label(table, column);
+        let one = TimeColumn { column, label };
         match table.written(column) {
             Some(written) if written.date.is_some() && written.seconds.is_some() => {
-                found.both.push((column, names))
+                found.timestamps.push(one)
             }
-            Some(written) if written.date.is_some() => found.dates.push((column, names)),
-            Some(_) => found.times.push((column, names)),
-            None if heading.is_hour() && found.dates.len() == 1 && table.is_numeric(column) => {
+            Some(written) if written.date.is_some() => found.dates.push(one),
+            Some(_) => found.times.push(one),
+            None if table.headings[column].is_hour()
+                && found.dates.len() == 1
+                && table.is_numeric(column) =>
+            {
                 found.hour.get_or_insert(column);
             }
             None => {}
@@ -253,8 +283,8 @@ pub(in crate::layout) fn find(table: &Candidate<'_>) -> Found {
 
     // A column that the layout names comes before the others.
     found
-        .both
-        .sort_by_key(|(column, _)| table.role(*column).is_none());
+        .timestamps
+        .sort_by_key(|one| table.role(one.column).is_none());
     found
 }
 
@@ -275,161 +305,189 @@ fn replaces_hours(table: &Candidate<'_>, timestamp: usize, date: usize, hour: us
     };
     let shift = |row: &Vec<String>| {
         let hours = i64::from(row.get(hour)?.trim().split('.').next()?.parse::<u8>().ok()?);
-        Some(seconds(row.get(timestamp)?)? - seconds(row.get(date)?)? - hours * 3_600)
+        Some(seconds(row.get(timestamp)?)? - seconds(row.get(date)?)? - hours * HOUR)
     };
     let shifts = BTreeSet::from_iter(table.sample.rows.iter().filter_map(shift));
-    let (Some(least), Some(most)) = (shifts.first(), shifts.last()) else {
+    let (Some(smallest), Some(largest)) = (shifts.first(), shifts.last()) else {
         return false;
     };
 
     // The time at which a row was stored is neither within its hour, nor a round time in another zone.
-    let is_within_hour = *least >= 0 && *most < 3_600;
-    let is_round = |shift: &i64| shift % 60 == 0 && shift.abs() <= MAX_ZONE_SHIFT;
-    is_within_hour || most - least < 2 * 3_600 && shifts.iter().all(is_round)
+    let is_within_hour = *smallest >= 0 && *largest < HOUR;
+    let is_round = |shift: &i64| shift % MINUTE == 0 && shift.abs() <= MAX_ZONE_SHIFT;
+    is_within_hour || largest - smallest < 2 * HOUR && shifts.iter().all(is_round)
 }
 
-/// Which columns say when.
-pub(in crate::layout) fn when(table: &Candidate<'_>, found: &Found) -> Option<TimeColumns> {
-    let Found {
-        mut dates,
-        times,
-        mut both,
-        hour,
-    } = found.clone();
-    let is_stated = |set: &Stamps| set.iter().any(|(column, _)| table.role(*column).is_some());
-    if let Some(hour) = hour
-        && !is_stated(&both)
+/// Which columns say when (manual, "Several columns of times"). The label of a single time is provisional.
+pub(in crate::layout) fn choose(table: &Candidate<'_>, found: &Found) -> Option<TimeColumns> {
+    let mut found = found.clone();
+    if let Some(hour) = found.hour
+        && !has_role(table, &found.timestamps)
     {
-        let date = dates[0].0;
-        both.retain(|(column, _)| replaces_hours(table, *column, date, hour));
-        if both.is_empty() {
-            return Some(TimeColumns::Hour {
-                date,
-                hour,
-                names: IntervalLabel::End,
-            });
+        let date = found.dates[0].column;
+        found
+            .timestamps
+            .retain(|one| replaces_hours(table, one.column, date, hour));
+        if found.timestamps.is_empty() {
+            return Some(numbered(date, hour));
         }
     }
-    if is_stated(&times) && !dates.is_empty() && !is_stated(&both) {
-        both.clear();
-    }
+    found.narrow_timestamps(table);
 
-    // The period of the whole download may be repeated in every row.
-    let varies = |column: &usize| {
-        table
-            .cells(*column)
-            .any(|cell| Some(cell) != table.cells(*column).next())
-    };
-    if table.sample.rows.len() > 2 && both.iter().any(|(column, _)| varies(column)) {
-        both.retain(|(column, _)| varies(column) || table.role(*column).is_some());
-    }
-    // Spreadsheets write a date as its midnight.
-    let is_midnight = |cell: &str| {
-        ParsedTime::parse(cell, None).is_none_or(|written| written.seconds.is_none_or(|seconds| seconds == 0))
-    };
-    if times.iter().any(|(column, _)| varies(column)) && dates.is_empty() {
-        dates.extend(both.extract_if(.., |(column, _)| table.cells(*column).all(is_midnight)));
-    }
-    let has_only_days = times.is_empty()
-        && both
+    let has_only_days = found.times.is_empty()
+        && found
+            .timestamps
             .iter()
-            .all(|(column, _)| table.cells(*column).all(is_midnight));
-    let day = dates.first().or(both.first()).map(|(column, _)| *column);
-    let is_ignored = |column| matches!(table.role(column), Some(Column::Role(Role::Ignore)));
+            .all(|one| has_only_midnights(table, one.column));
+    let day = found
+        .dates
+        .first()
+        .or(found.timestamps.first())
+        .map(|one| one.column);
+    let mut day_columns = day_rows::times(&table.names);
     // Beside times of day, `Load 1` to `Load 24` are houses.
-    let named = || has_only_days.then(|| day_rows::named(&table.names, is_ignored))?;
-    if let Some(times) = day_rows::times(&table.names).or_else(named) {
+    if day_columns.is_none() && has_only_days {
+        let is_ignored = |column| matches!(table.role(column), Some(Column::Role(Role::Ignore)));
+        day_columns = day_rows::named(&table.names, is_ignored);
+    }
+    if let Some(times) = day_columns {
         return Some(TimeColumns::Day { date: day?, times });
     }
-    let is_period = |column: &usize| {
-        table.role(*column).is_none()
-            && table.headings[*column].is_period()
-            && !table.headings[*column].may_be_energy()
-            && periods::highest(table, *column) >= 23
-    };
-    if let Some(date) =
-        day.filter(|date| has_only_days && table.texts(*date).len() * 4 < table.sample.rows.len())
-        && let Some(hour) = (0..table.names.len()).find(is_period)
+
+    if let Some(date) = day
+        && has_only_days
+        && table.texts(date).len() * MIN_ROWS_PER_DATE < table.sample.rows.len()
+        && let Some(period) = table.columns().find(|column| numbers_periods(table, *column))
     {
-        return Some(TimeColumns::Hour {
-            date,
-            hour,
-            names: IntervalLabel::End,
-        });
+        return Some(numbered(date, period));
     }
 
-    if both.is_empty() && times.is_empty() && reads_bare_dates(table) {
-        both.clone_from(&dates);
-        both.sort_by_key(|(column, _)| (table.role(*column).is_none(), !varies(column)));
+    if found.timestamps.is_empty() && found.times.is_empty() && reads_bare_dates(table) {
+        found.timestamps.clone_from(&found.dates);
+        found
+            .timestamps
+            .sort_by_key(|one| (table.role(one.column).is_none(), !varies(table, one.column)));
     }
+    found.start_and_end(table).or_else(|| found.first_time(table))
+}
 
-    let at = |date: usize, time: Option<usize>| TimeCell::new(table, date, time);
-    let span = |start: TimeCell| {
-        TimeColumns::Between(
-            start,
-            TimeCell {
-                is_end: true,
-                ..start
-            },
-        )
-    };
-    let is_span = |column: usize| table.written(column).is_some_and(|written| written.is_span);
-    let find = |set: &Stamps, names| {
-        set.iter()
-            .find(|(_, own)| *own == Some(names))
-            .map(|(column, _)| *column)
-    };
-    if let (Some(start), Some(end)) = (find(&both, IntervalLabel::Start), find(&both, IntervalLabel::End)) {
-        return Some(TimeColumns::Between(at(start, None), at(end, None)));
-    }
-    if let (Some(start), Some(end), Some((date, _))) = (
-        find(&times, IntervalLabel::Start),
-        find(&times, IntervalLabel::End),
-        dates.first(),
-    ) {
-        let end_date = find(&dates, IntervalLabel::End).unwrap_or(*date);
-        return Some(TimeColumns::Between(
-            at(*date, Some(start)),
-            at(end_date, Some(end)),
-        ));
-    }
-    if let Some((column, names)) = both.first() {
-        if is_span(*column) {
-            return Some(span(at(*column, None)));
+impl Found {
+    /// Removes the timestamps that don't give each row's time.
+    fn narrow_timestamps(&mut self, table: &Candidate<'_>) {
+        if has_role(table, &self.times) && !self.dates.is_empty() && !has_role(table, &self.timestamps) {
+            self.timestamps.clear();
         }
-        return Some(TimeColumns::One(
-            at(*column, None),
-            names.unwrap_or(IntervalLabel::Start),
-        ));
+
+        // The period of the whole download may be repeated in every row.
+        let varies = |one: &TimeColumn| varies(table, one.column);
+        if table.sample.rows.len() > 2 && self.timestamps.iter().any(varies) {
+            self.timestamps
+                .retain(|one| varies(one) || table.role(one.column).is_some());
+        }
+
+        // Spreadsheets write a date as its midnight.
+        if self.times.iter().any(varies) && self.dates.is_empty() {
+            let is_date = |one: &mut TimeColumn| has_only_midnights(table, one.column);
+            self.dates.extend(self.timestamps.extract_if(.., is_date));
+        }
     }
-    if dates.is_empty() && !times.is_empty() {
-        return Some(TimeColumns::One(
-            at(times[0].0, Some(times[0].0)),
-            times[0].1.unwrap_or(IntervalLabel::Start),
-        ));
+
+    /// The columns that are named as start and end, if there are both.
+    fn start_and_end(&self, table: &Candidate<'_>) -> Option<TimeColumns> {
+        use IntervalLabel::{End, Start};
+        let cell = |date, time| TimeCell::new(table, date, time);
+        let named =
+            |columns: &[TimeColumn], label| Some(columns.iter().find(|one| one.label == Some(label))?.column);
+        if let (Some(start), Some(end)) = (named(&self.timestamps, Start), named(&self.timestamps, End)) {
+            return Some(TimeColumns::Between(cell(start, None), cell(end, None)));
+        }
+
+        let start = named(&self.times, Start)?;
+        let end = named(&self.times, End)?;
+        let date = self.dates.first()?.column;
+        let end_date = named(&self.dates, End).unwrap_or(date);
+        Some(TimeColumns::Between(
+            cell(date, Some(start)),
+            cell(end_date, Some(end)),
+        ))
     }
-    let date = dates.first()?.0;
-    let (time, names) = *times.first()?;
-    if is_span(time) {
-        return Some(span(at(date, Some(time))));
-    }
-    let hours = || {
-        table.cells(time).all(|cell| {
-            ParsedTime::parse(cell, None).is_none_or(|w| w.seconds.is_none_or(|s| s % 3_600 == 0))
+
+    /// The first timestamp, or else the first time of day with the first date.
+    fn first_time(&self, table: &Candidate<'_>) -> Option<TimeColumns> {
+        let single =
+            |cell, one: &TimeColumn| TimeColumns::One(cell, one.label.unwrap_or(IntervalLabel::Start));
+        let span = |start: TimeCell| {
+            TimeColumns::Between(
+                start,
+                TimeCell {
+                    is_end: true,
+                    ..start
+                },
+            )
+        };
+        if let Some(timestamp) = self.timestamps.first() {
+            let cell = TimeCell::new(table, timestamp.column, None);
+            if table.has_spans(timestamp.column) {
+                return Some(span(cell));
+            }
+            return Some(single(cell, timestamp));
+        }
+
+        let time = self.times.first()?;
+        let Some(date) = self.dates.first() else {
+            return Some(single(TimeCell::new(table, time.column, Some(time.column)), time));
+        };
+        let cell = || TimeCell::new(table, date.column, Some(time.column));
+        Some(if table.has_spans(time.column) {
+            span(cell())
+        } else if counts_hours(table, time.column) {
+            numbered(date.column, time.column)
+        } else {
+            single(cell(), time)
         })
-    };
-    // `13:00` may count the day's hours, but `1:00 PM` is a time on the clock.
-    let is_clock =
-        table.given.time_format.is_some() || table.cells(time).any(|cell| cell.contains(['m', 'M']));
-    if table.headings[time].is_hour() && hours() && !is_clock {
-        return Some(TimeColumns::Hour {
-            date,
-            hour: time,
-            names: IntervalLabel::End,
-        });
     }
-    Some(TimeColumns::One(
-        at(date, Some(time)),
-        names.unwrap_or(IntervalLabel::Start),
-    ))
+}
+
+fn numbered(date: usize, hour: usize) -> TimeColumns {
+    let names = IntervalLabel::End;
+    TimeColumns::Hour { date, hour, names }
+}
+
+/// Whether the layout names one of these columns.
+fn has_role(table: &Candidate<'_>, columns: &[TimeColumn]) -> bool {
+    columns.iter().any(|one| table.role(one.column).is_some())
+}
+
+/// Like [`Candidate::varies`], but spaces around a cell count too.
+fn varies(table: &Candidate<'_>, column: usize) -> bool {
+    let mut cells = table.cells(column);
+    cells.next().is_some_and(|first| cells.any(|cell| cell != first))
+}
+
+fn seconds_of_day(cell: &str) -> Option<i64> {
+    ParsedTime::parse(cell, None)?.seconds
+}
+
+fn has_only_midnights(table: &Candidate<'_>, column: usize) -> bool {
+    table
+        .cells(column)
+        .filter_map(seconds_of_day)
+        .all(|seconds| seconds == 0)
+}
+
+/// Whether a column numbers the intervals of each day.
+fn numbers_periods(table: &Candidate<'_>, column: usize) -> bool {
+    let heading = &table.headings[column];
+    table.role(column).is_none()
+        && heading.is_period()
+        && !heading.may_be_energy()
+        && periods::highest(table, column) >= MIN_HIGHEST_PERIOD
+}
+
+/// Whether a column of times counts the day's hours. `13:00` may do so, but `1:00 PM` is a time on the clock.
+fn counts_hours(table: &Candidate<'_>, column: usize) -> bool {
+    let is_clock =
+        table.given.time_format.is_some() || table.cells(column).any(|cell| cell.contains(['m', 'M']));
+    let mut times = table.cells(column).filter_map(seconds_of_day);
+    table.headings[column].is_hour() && times.all(|seconds| seconds % HOUR == 0) && !is_clock
 }
