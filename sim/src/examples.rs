@@ -15,7 +15,7 @@ const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios
 const COMMUNITIES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/communities.rs"));
 
 /// The examples that the list begins with.
-const MOST_USEFUL: [&str; 12] = [
+const FOR_NEWCOMERS: [&str; 12] = [
     "ppa-partition",
     "lesson",
     "long-lines",
@@ -104,12 +104,12 @@ fn format_line(&(name, text): &(&str, &str)) -> String {
 fn list() -> String {
     let program = [(PROGRAM.0, PROGRAM.1[0].1)];
     let all = || SCENARIOS.iter().chain(COMMUNITIES).chain(&program);
-    let first = MOST_USEFUL
+    let first = FOR_NEWCOMERS
         .iter()
         .filter_map(|first| all().find(|(name, _)| name == first));
     let first = String::from_iter(first.map(format_line));
     let others = |examples: &[(&str, &str)]| {
-        let others = examples.iter().filter(|(name, _)| !MOST_USEFUL.contains(name));
+        let others = examples.iter().filter(|(name, _)| !FOR_NEWCOMERS.contains(name));
         String::from_iter(others.map(format_line))
     };
     format!(
@@ -221,7 +221,7 @@ mod tests {
             .lines()
             .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
         let names = Vec::from_iter(names);
-        assert_eq!(names[..MOST_USEFUL.len()], MOST_USEFUL);
+        assert_eq!(names[..FOR_NEWCOMERS.len()], FOR_NEWCOMERS);
         assert_eq!(names.len(), SCENARIOS.len() + COMMUNITIES.len() + 1);
         assert!(names.iter().all(|name| files(name).is_some()));
     }

@@ -36,7 +36,7 @@ pub(crate) type KeyHint = [u8; 8];
 /// The maximum number of hints that a handshake carries.
 const HINTS: usize = 8;
 /// The maximum number of unknown keys that are remembered. Anybody can present one.
-const MOST_UNKNOWN: usize = 64;
+const MAX_UNKNOWN: usize = 64;
 
 /// A replica's TLS settings and keys. Clones share them, so the application can update the keys while the replica runs.
 #[derive(Clone)]
@@ -242,7 +242,7 @@ impl PeerTls {
         };
         state.unknown.remove(&peer);
         if verdict == Err(Distrust::Unknown) {
-            if state.unknown.len() >= MOST_UNKNOWN {
+            if state.unknown.len() >= MAX_UNKNOWN {
                 state.unknown.pop_last();
             }
             state.unknown.insert(peer, key);

@@ -14,7 +14,7 @@ pub const LONGEST_MS: u64 = 24 * 60 * 60 * 1000;
 /// The leeway for `nbf`, in milliseconds. Libraries set it to the present, and an idle ledger's time lags behind the clocks.
 const LEEWAY_MS: u64 = 60_000;
 /// The maximum length of a token, in bytes.
-const MOST_BYTES: usize = 1024;
+const MAX_BYTES: usize = 1024;
 const TYPE: &str = "gridseal-read+jwt";
 
 #[derive(Serialize, Deserialize)]
@@ -155,7 +155,7 @@ pub fn verify(token: &str, cluster: ClusterId, now: Timestamp) -> Result<(Public
 }
 
 fn parse(token: &str) -> Option<(&str, Signature, Claims)> {
-    let (input, signature) = token.rsplit_once('.').filter(|_| token.len() <= MOST_BYTES)?;
+    let (input, signature) = token.rsplit_once('.').filter(|_| token.len() <= MAX_BYTES)?;
     let (header, claims) = input.split_once('.')?;
     let header: Header = serde_json::from_slice(&base64url_decode(header)?).ok()?;
     let claims = serde_json::from_slice(&base64url_decode(claims)?).ok()?;

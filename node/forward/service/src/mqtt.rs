@@ -31,7 +31,7 @@ const SYNC_MESSAGES: usize = 20;
 const IDLE: Duration = Duration::from_secs(1);
 const TOPICS_PER_REQUEST: usize = 50;
 /// Bounds the unknown topics that one connection remembers.
-const MOST_CANCELLED: usize = 10_000;
+const MAX_CANCELLED: usize = 10_000;
 /// This many accepted connections in a row that each end within `EVICTED_WITHIN` suggest a second client with the same id.
 const EVICTIONS: u32 = 3;
 const EVICTED_WITHIN: Duration = Duration::from_secs(30);
@@ -209,7 +209,7 @@ async fn session(
                 recorder.receive(&message.topic, &message.payload, arrival);
                 // The session may have subscriptions that this folder doesn't know of.
                 if !recorder.knows(&message.topic)
-                    && cancelled.len() < MOST_CANCELLED
+                    && cancelled.len() < MAX_CANCELLED
                     && let Ok(topic) = str::from_utf8(&message.topic)
                     && cancelled.insert(topic.to_owned())
                 {

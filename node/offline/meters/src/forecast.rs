@@ -6,14 +6,14 @@ use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-use crate::counters::ends::{CounterEnds, MOST_CONTEXT};
+use crate::counters::ends::{CounterEnds, MAX_CONTEXT};
 use crate::counters::seams::Seams;
 use crate::saved::Layout;
 
 /// The lines at each end: the context, and some more for a heading and for a quarter-hour that two files share.
-const LINES: usize = MOST_CONTEXT + 25;
+const LINES: usize = MAX_CONTEXT + 25;
 /// Bounds each end of a file that has no lines.
-const MOST_BYTES: u64 = 1 << 18;
+const MAX_BYTES: u64 = 1 << 18;
 
 impl Seams {
     /// The likely seams of each file. It gives up unless the first two continue each other.
@@ -50,7 +50,7 @@ fn ends_of(path: &Path, layout: &Layout) -> Option<CounterEnds> {
 fn without_middle(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let length = file.metadata()?.len();
-    let mut head = BufReader::new(file).take(MOST_BYTES);
+    let mut head = BufReader::new(file).take(MAX_BYTES);
     let mut text = Vec::new();
     for _ in 0..LINES {
         head.read_until(b'\n', &mut text)?;

@@ -11,7 +11,7 @@ use crate::cli::support::ppas;
 use server::client::{ApiRequest, ApiResponse, Client};
 
 /// A merit order may have a note on each of thousands of contracts.
-const MOST_NOTES: usize = 10;
+const MAX_NOTES: usize = 10;
 
 /// The notes on the items of a signed merit order that were sent with another status, price or energy.
 async fn ignored_edits(client: &Client, request: &ApiRequest, order: &[Contract]) -> Vec<String> {
@@ -56,8 +56,8 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
     if creates && answer.is_ok() && client.signer().is_some() {
         notes.extend(ends_on_boundary(request, answer).await);
     }
-    if notes.len() > MOST_NOTES {
-        let more = notes.drain(MOST_NOTES..).count();
+    if notes.len() > MAX_NOTES {
+        let more = notes.drain(MAX_NOTES..).count();
         notes.push(format!("{more} more notes are left out"));
     }
     notes.iter().map(|note| format!("note: {note}")).collect()

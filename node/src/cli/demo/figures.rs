@@ -29,7 +29,7 @@ const AT_ONCE: usize = 16;
 /// The epochs that are read from one node. `balancing.course` has figures for this many, even if all are archived.
 const WINDOW: usize = 48;
 /// With more epochs outside the week than this, the contracts' totals are not compared.
-const MOST_OTHER_EPOCHS: usize = 2_000;
+const MAX_OTHER_EPOCHS: usize = 2_000;
 
 /// Sums over the week, Wh unless said otherwise.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -142,7 +142,7 @@ async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, F
         .map(|entry| entry.epoch)
         .filter(|epoch| week.epochs.binary_search_by_key(epoch, |row| row.0).is_err())
         .collect();
-    if others.len() > MOST_OTHER_EPOCHS {
+    if others.len() > MAX_OTHER_EPOCHS {
         return Ok(None);
     }
     stream::iter(others.into_iter().enumerate())

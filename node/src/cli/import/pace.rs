@@ -8,7 +8,7 @@ use crate::cli::support::poll::Poll;
 use server::client::{ApiRequest, Client};
 
 /// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
-const MOST: u64 = 200_000;
+const MAX_VALUES: u64 = 200_000;
 /// The number of sealed values between two polls of the nodes.
 const LOOK: u64 = 20_000;
 const PAUSE: Duration = Duration::from_millis(50);
@@ -25,7 +25,7 @@ pub(super) struct Pace {
     /// The number of archived epochs on the slowest node at the last poll.
     archived: Option<u64>,
     since_look: u64,
-    /// A limit above [`MOST`], for nodes that keep more in memory before they archive.
+    /// A limit above [`MAX_VALUES`], for nodes that keep more in memory before they archive.
     most: u64,
 }
 
@@ -45,7 +45,7 @@ impl Pace {
             if self.look(archived) {
                 poll = Poll::new(PAUSE, PATIENCE);
             }
-            if self.values <= self.most.max(MOST) {
+            if self.values <= self.most.max(MAX_VALUES) {
                 return Ok(());
             }
             if !poll.again().await {

@@ -17,11 +17,11 @@ use server::keys::identity::card::{Card, SignedCard};
 use server::keys::identity::host_certificate::{HostCertificate, host_of};
 
 /// The maximum number of bytes read from a card's file. Valid cards are much shorter.
-const MOST_BYTES: u64 = 16 << 10;
+const MAX_BYTES: u64 = 16 << 10;
 
 pub(in crate::cli) fn read(path: &Path) -> Result<SignedCard, Failure> {
     let mut text = String::new();
-    let read = fs::File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_string(&mut text));
+    let read = fs::File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
     Card::parse_signed(&text).map_err(at(path))
 }

@@ -21,7 +21,7 @@ const LONGEST_BRIEF_MS: i64 = 2 * DAY_MS;
 /// as many of the latest.
 const CANDIDATES: usize = 8;
 /// The most pieces that a bridge passes over, not counting brief ones.
-const MOST_SKIPPED: usize = 32;
+const MAX_SKIPPED: usize = 32;
 
 /// The fields are in order of precedence.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -319,7 +319,7 @@ impl<T: Copy> Search<'_, T> {
         let lengthy = &self.lengthy[self.lengthy.partition_point(|piece| *piece <= from.piece)..];
         let outer = [from.piece + 1, to.piece - 1];
         let mut checked = outer.iter().filter(|_| from.piece + 1 < to.piece).chain(lengthy);
-        lengthy.len() <= MOST_SKIPPED
+        lengthy.len() <= MAX_SKIPPED
             && checked.all(|piece| {
                 *steps += 1;
                 self.can_be_false(*piece, last, first)

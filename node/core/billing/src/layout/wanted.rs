@@ -18,7 +18,7 @@ pub(super) const NEVER: u64 = EPOCHS - 1;
 /// Watt-hours per quarter-hour. No member of a study has more, and 2^18 such contracts are within the ledger's bounds.
 const UNLIMITED: i64 = 1 << 32;
 /// The ledger's bound on the sum of an operator's firm contracts.
-const MOST_FIRM: i64 = 1 << 40;
+const MAX_FIRM: i64 = 1 << 40;
 /// Sharing is served after all agreements.
 const SHARING_PRIORITY: i64 = 1_000_000;
 
@@ -133,10 +133,10 @@ impl Wanted {
                 self.link(&ids.member(&seller.id)?, span.clone(), &ROOT, Some(&surplus));
             }
             let energy = match Wh::new(energy) {
-                Ok(energy) if firm_wh <= MOST_FIRM => energy,
+                Ok(energy) if firm_wh <= MAX_FIRM => energy,
                 _ => {
                     return Err(Error::Layout(format!(
-                        "with `{}`, the firm agreements exceed {MOST_FIRM} Wh per quarter-hour; lower its `at_most`",
+                        "with `{}`, the firm agreements exceed {MAX_FIRM} Wh per quarter-hour; lower its `at_most`",
                         agreement.id
                     )));
                 }

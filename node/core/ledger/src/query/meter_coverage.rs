@@ -10,7 +10,7 @@ use crate::state::rules_version::Rules;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of missing meters that are named for an epoch.
-const MOST_NAMED: usize = 16;
+const MAX_NAMED: usize = 16;
 
 /// How much of an epoch an asset's meter values cover.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -192,6 +192,6 @@ impl Ledger {
                 }
             }
         }
-        missing.into_iter().take(MOST_NAMED).cloned().collect()
+        missing.into_iter().take(MAX_NAMED).cloned().collect()
     }
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The maximum number of held assets that are remembered per epoch.
-const MOST_HELD: usize = 16;
+const MAX_HELD: usize = 16;
 
 /// The sealing progress. Only `complete` follows from the log alone. The other fields are local to this process.
 #[derive(Clone, Debug, Default)]
@@ -90,7 +90,7 @@ impl SealProgress {
         let causes = held
             .iter()
             .filter(|held| !matches!(held.refusal, Refusal::DownstreamOpen { .. }));
-        let causes = causes.take(MOST_HELD - known.len());
+        let causes = causes.take(MAX_HELD - known.len());
         known.extend(causes.map(|held| (held.asset.clone(), held.refusal.code())));
         if !known.is_empty() {
             self.held.insert(epoch, known);

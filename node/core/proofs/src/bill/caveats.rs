@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::period::Period;
 
 /// The maximum number of held partners that a bill names.
-const MOST_PARTNERS: usize = 16;
+const MAX_PARTNERS: usize = 16;
 
 /// Why an epoch's figures may change. The numbers are part of a bill's reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,7 +104,7 @@ impl Caveats {
         let held_partners = outstanding.held_partners.into_iter();
         for (_, partner) in held_partners.filter(|(side, _)| side == asset) {
             self.set(epoch, Reason::PartnerHeld);
-            if self.held_partners.len() < MOST_PARTNERS {
+            if self.held_partners.len() < MAX_PARTNERS {
                 self.held_partners.insert(partner);
             }
         }

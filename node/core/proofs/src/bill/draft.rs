@@ -21,7 +21,7 @@ use super::proof::{
 };
 
 /// The maximum number of statements and fills in one proof.
-const MOST_STATEMENTS: usize = 300_000;
+const MAX_STATEMENTS: usize = 300_000;
 
 /// The maximum number of leaves whose trees are kept. Neighbouring epochs often share a block.
 const MAX_CACHED_LEAVES: usize = 100_000;
@@ -193,7 +193,7 @@ impl Draft {
             .and_then(|block| ledger.block_leaves(block, epoch));
 
         // One statement more than the limit lets `add` notice a journal that exceeds it.
-        let page = ledger.journal_page(&self.query.asset, epoch, 0, MOST_STATEMENTS + 1);
+        let page = ledger.journal_page(&self.query.asset, epoch, 0, MAX_STATEMENTS + 1);
 
         let record = ledger
             .clearings_in(epoch)
@@ -232,9 +232,9 @@ impl Draft {
             .as_ref()
             .map_or(0, |cleared| cleared.fills.as_slice().len());
         self.statement_count += journal.statements.len() + fills;
-        if self.statement_count > MOST_STATEMENTS {
+        if self.statement_count > MAX_STATEMENTS {
             return Err(TooLarge(format!(
-                "a bill may have {MOST_STATEMENTS} statements and fills, and this one exceeds that in epoch {}",
+                "a bill may have {MAX_STATEMENTS} statements and fills, and this one exceeds that in epoch {}",
                 journal.epoch
             )));
         }

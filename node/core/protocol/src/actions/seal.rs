@@ -24,7 +24,7 @@ pub fn whole_epoch(input: &Input) -> Result<Action, InputError> {
 }
 
 /// The maximum number of epochs that one request seals.
-const MOST_EPOCHS: usize = 64;
+const MAX_EPOCHS: usize = 64;
 
 /// The epochs of `balancing.sealEpochs`, cut to the number that one request may seal.
 pub fn requested_epochs(input: &Input) -> Result<Vec<Epoch>, InputError> {
@@ -33,6 +33,6 @@ pub fn requested_epochs(input: &Input) -> Result<Vec<Epoch>, InputError> {
     if epochs.is_empty() || !epochs.is_sorted_by(|one, next| one < next) {
         return Err(params.invalid("epochs", "at least one epoch, each later than the one before"));
     }
-    epochs.truncate(MOST_EPOCHS);
+    epochs.truncate(MAX_EPOCHS);
     Ok(epochs)
 }

@@ -11,7 +11,7 @@ use crate::runtime::arbiter::Placement;
 /// The maximum number of unfinished batches per actor. If all have this many, the balancing actor hashes the next batch itself.
 const QUEUED: usize = 4;
 /// A node uses one actor per core by default, but no more than this: the balancing actor can't keep more of them busy.
-const MOST_BY_DEFAULT: usize = 4;
+const MAX_BY_DEFAULT: usize = 4;
 /// The default on a single thread, where it must not depend on the machine.
 const LOCAL_DEFAULT: usize = 3;
 
@@ -29,7 +29,7 @@ impl Team {
         let actors = match (configured, placement) {
             (0, Placement::Local) => LOCAL_DEFAULT,
             (0, Placement::Arbiter) => {
-                std::thread::available_parallelism().map_or(1, |cores| cores.get().min(MOST_BY_DEFAULT))
+                std::thread::available_parallelism().map_or(1, |cores| cores.get().min(MAX_BY_DEFAULT))
             }
             (actors, _) => actors,
         };

@@ -22,7 +22,7 @@ use super::{Archive, format};
 use crate::bill::{Draft, Journal, Proof, Query, TooLarge};
 
 /// The maximum number of bytes of archived epochs that one bill may read.
-pub(super) const MOST_BYTES: u64 = 2 << 30;
+pub(super) const MAX_BYTES: u64 = 2 << 30;
 
 /// A group's file up to this size is read at once, and a larger one slice by slice.
 const WHOLE_FILE_BYTES: u64 = 32 << 20;
@@ -66,8 +66,8 @@ impl Archive {
                 .sum();
             (epochs, ledger.asset_number(&query.asset), bytes)
         };
-        if bytes > MOST_BYTES {
-            let most = MOST_BYTES >> 20;
+        if bytes > MAX_BYTES {
+            let most = MAX_BYTES >> 20;
             let needed = bytes >> 20;
             let why = format!("a bill may read {most} MiB of the archive, and this one needs {needed}");
             return Ok(Err(TooLarge(why)));

@@ -10,7 +10,7 @@ use super::source::Source;
 use super::{Archive, format};
 
 /// A larger epoch is left to the read cache, which bounds the memory and decodes it once for all requests.
-const MOST_BYTES: u64 = 1 << 20;
+const MAX_BYTES: u64 = 1 << 20;
 
 impl Archive {
     /// The meters' own statements, in booking order; `None` if the epoch is in memory or large.
@@ -21,7 +21,7 @@ impl Archive {
     ) -> Result<Option<Vec<Statement>>, AttachmentError> {
         let (_held, tables) = {
             let ledger = self.view.read();
-            let is_small = ledger.archived_bytes(epoch) <= Some(MOST_BYTES);
+            let is_small = ledger.archived_bytes(epoch) <= Some(MAX_BYTES);
             let Some(tables) = Source::statements(&ledger, epoch).filter(|_| is_small) else {
                 return Ok(None);
             };

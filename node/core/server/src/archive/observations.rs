@@ -15,7 +15,7 @@ use raft::AttachmentError;
 
 use super::cap_history::{CapHistories, CapHistory, Moment};
 use super::content::Content;
-use super::journals::MOST_BYTES;
+use super::journals::MAX_BYTES;
 use super::meter_history::{Booking, Days, MeterHistory, net_energy};
 use super::pass::{ArchivedTables, EpochData, Wanted};
 use super::{Archive, format};
@@ -130,7 +130,7 @@ impl Observations {
             .booked
             .iter()
             .filter_map(|epoch| ledger.archived_bytes(*epoch));
-        sizes.sum::<u64>() > MOST_BYTES
+        sizes.sum::<u64>() > MAX_BYTES
     }
 
     pub(crate) fn is_booked(&self, epoch: Epoch) -> bool {

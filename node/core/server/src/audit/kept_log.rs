@@ -59,7 +59,7 @@ impl Contents {
         }
         for _ in 0..from.count()? {
             let length = from.count()?;
-            if length < record::LEAST_BYTES {
+            if length < record::MIN_BYTES {
                 return Err(DecodeError::Invalid { what: "record" });
             }
             contents.push_encoded(Bytes::copy_from_slice(from.raw(length)?));

@@ -17,11 +17,11 @@ use raft::Payload;
 /// The uncompressed size in bytes at which a chunk ends, after the record that reaches it. All nodes thus write the same chunks.
 pub(super) const CHUNK_BYTES: usize = 1 << 20;
 /// The maximum uncompressed size of a chunk, in bytes. It allows for the few entries by which a chunk exceeds `CHUNK_BYTES`.
-const MOST_BYTES: u64 = 32 << 20;
+const MAX_BYTES: u64 = 32 << 20;
 /// The minimum size of a record in bytes: its index and its tag.
-pub(super) const LEAST_BYTES: usize = 9;
+pub(super) const MIN_BYTES: usize = 9;
 /// The maximum number of records in a chunk: about twice the number of minimal records that fill one.
-const MOST_RECORDS: usize = 250_000;
+const MAX_RECORDS: usize = 250_000;
 
 /// The change of the ledger at one log index.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,17 +94,17 @@ pub fn pack(records: &[Bytes]) -> io::Result<Bytes> {
 pub fn unpack(chunk: &[u8]) -> io::Result<Vec<(u64, Record)>> {
     let mut bytes = Vec::new();
     GzDecoder::new(chunk)
-        .take(MOST_BYTES + 1)
+        .take(MAX_BYTES + 1)
         .read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > MOST_BYTES {
+    if bytes.len() as u64 > MAX_BYTES {
         return Err(io::Error::other("it unpacks to more than 32 MiB"));
     }
     let mut from = Decoder::new(&bytes);
     let mut records = Vec::new();
     while from.remaining() > 0 {
-        if records.len() == MOST_RECORDS {
+        if records.len() == MAX_RECORDS {
             return Err(io::Error::other(format!(
-                "it has more than {MOST_RECORDS} records"
+                "it has more than {MAX_RECORDS} records"
             )));
         }
         records.push(Record::decode(&mut from).map_err(io::Error::other)?);
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_chunk_that_decompresses_beyond_the_limits_is_refused() {
-        for (bytes, expected) in [(9 * (MOST_RECORDS + 1), "250000 records"), (33 << 20, "32 MiB")] {
+        for (bytes, expected) in [(9 * (MAX_RECORDS + 1), "250000 records"), (33 << 20, "32 MiB")] {
             let chunk = pack(&[vec![0; bytes].into()]).expect("in memory");
             assert!(
                 unpack(&chunk).is_err_and(|error| error.to_string().contains(expected)),

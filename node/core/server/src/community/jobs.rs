@@ -18,10 +18,10 @@ use super::records::{Community, Query, RunError, epoch};
 const WAIT: Duration = Duration::from_secs(2);
 /// A result that nobody has fetched is served for this long even if the ledger has changed. Otherwise polling might never end.
 const UNFETCHED: Duration = Duration::from_secs(2);
-const MOST_RUNNING: usize = 8;
+const MAX_RUNNING: usize = 8;
 /// Older results are dropped beyond these limits. An invoice takes about 40 kB.
-const MOST_RESULTS: usize = 16;
-const MOST_INVOICES: usize = 2500;
+const MAX_RESULTS: usize = 16;
+const MAX_INVOICES: usize = 2500;
 
 /// A computed run.
 pub struct Finished {
@@ -157,7 +157,7 @@ impl Jobs {
         if let Some(job) = jobs.iter().find(|job| job.answers(ledger, &query, is_final)) {
             return Ok((Arc::clone(job), false));
         }
-        if jobs.iter().filter(|job| job.result().is_none()).count() >= MOST_RUNNING {
+        if jobs.iter().filter(|job| job.result().is_none()).count() >= MAX_RUNNING {
             return Err(RunError::Busy);
         }
         let job = Arc::new(Job {
@@ -190,7 +190,7 @@ impl Jobs {
             )
         };
         let mut jobs = self.0.lock();
-        while (jobs.len() > MOST_RESULTS || jobs.iter().filter_map(invoices).sum::<usize>() > MOST_INVOICES)
+        while (jobs.len() > MAX_RESULTS || jobs.iter().filter_map(invoices).sum::<usize>() > MAX_INVOICES)
             && let Some(oldest) = jobs
                 .iter()
                 .position(|old| !Arc::ptr_eq(old, job) && old.result().is_some())

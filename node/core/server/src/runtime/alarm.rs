@@ -27,7 +27,7 @@ pub struct Alarms {
 }
 
 /// The maximum number of alarms kept. Further alarms add no information.
-const MOST: usize = 16;
+const MAX_LISTED: usize = 16;
 
 impl Default for Alarms {
     fn default() -> Self {
@@ -50,7 +50,7 @@ impl Alarms {
         let message = message.into();
         {
             let mut list = self.list.lock();
-            if list.len() < MOST {
+            if list.len() < MAX_LISTED {
                 let message = if self.is_private {
                     format!("a check failed at entry {index}; the details are in the node's log")
                 } else {

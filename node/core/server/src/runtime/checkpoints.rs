@@ -23,7 +23,7 @@ pub(crate) static ENTRY: LazyLock<Bytes> = LazyLock::new(|| {
 /// The number of checkpoints whose signatures are kept for slower nodes.
 const REMEMBERED: usize = 64;
 /// The maximum number of senders in the notice of refusals, and the characters of each reason, which may quote the sender.
-const MOST_SENDERS: usize = 16;
+const MAX_SENDERS: usize = 16;
 const REASON_CHARS: usize = 300;
 
 /// The verified signatures under one checkpoint, each with the digest that its voter computed.
@@ -183,7 +183,7 @@ impl Checkpoints {
     pub(crate) fn refused(&self, node: NodeId, sender: NodeId, reason: &str) {
         self.status.send_modify(|status| status.refused += 1);
         let mut refusals = self.refusals.lock();
-        if refusals.len() < MOST_SENDERS {
+        if refusals.len() < MAX_SENDERS {
             let reason: String = reason
                 .chars()
                 .filter(|c| !c.is_control())

@@ -13,7 +13,7 @@ use raft::BoxFuture;
 use tokio::sync::{Notify, watch};
 
 /// The maximum size of the entries queued for the actors, in bytes.
-const MOST: u64 = 64 << 20;
+const MAX_BYTES: u64 = 64 << 20;
 /// A second limit on that queue, as a multiple of the maximum request size.
 const REQUESTS: u64 = 8;
 
@@ -107,7 +107,7 @@ impl Backlog {
     /// capacity.
     pub(crate) fn new(body_bytes: usize) -> Arc<Self> {
         Arc::new(Backlog {
-            most: MOST.min(REQUESTS.saturating_mul(body_bytes as u64)),
+            most: MAX_BYTES.min(REQUESTS.saturating_mul(body_bytes as u64)),
             messages: AtomicU64::new(0),
             bytes: AtomicU64::new(0),
             over: AtomicBool::new(false),
@@ -193,9 +193,9 @@ mod tests {
     fn the_backlog_limit_grows_with_the_request_size_up_to_a_maximum() {
         for (body_bytes, most) in [
             (1 << 10, 8 << 10),
-            (8 << 20, MOST),
-            (64 << 20, MOST),
-            (usize::MAX, MOST),
+            (8 << 20, MAX_BYTES),
+            (64 << 20, MAX_BYTES),
+            (usize::MAX, MAX_BYTES),
         ] {
             assert_eq!(Backlog::new(body_bytes).most, most, "{body_bytes}");
         }

@@ -17,7 +17,7 @@ const DIR: &str = "cache";
 const FILE: &str = "cache/checked-epochs";
 const DRAFT: &str = "cache/checked-epochs.new";
 /// Enough for a million separate ranges of epochs.
-const MOST_BYTES: u64 = 16 << 20;
+const MAX_BYTES: u64 = 16 << 20;
 /// How often the task checks whether the file is out of date.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -31,7 +31,7 @@ struct Written {
 /// The file's content, if it is intact.
 pub(super) async fn read(setup: &Setup) -> Option<CheckedEpochs> {
     let file = setup.home.directory.as_ref()?.open(FILE, false).await.ok()?;
-    let size = usize::try_from(file.size().await.ok()?.min(MOST_BYTES)).ok()?;
+    let size = usize::try_from(file.size().await.ok()?.min(MAX_BYTES)).ok()?;
     CheckedEpochs::from_file(&file.read_at(0, size).await.ok()?)
 }
 

@@ -7,7 +7,7 @@ use super::prices::{MAX_NET_WH, Prices};
 /// No net load with batteries gets this far, and sums with it can't overflow.
 const UNREACHABLE: i64 = 4 * MAX_NET_WH;
 /// Keeps the levels of a band apart even if all energy is free.
-const LEAST_PRICE: i64 = 1_000;
+const MIN_PRICE: i64 = 1_000;
 
 /// A connection whose limits some schedule could exceed.
 pub(super) struct Connection<'a> {
@@ -33,7 +33,7 @@ impl<'a> Connection<'a> {
         }
         let efficiency = fleets.iter().map(|fleet| fleet.battery.efficiency).min()?;
         let dearest =
-            (prices.buy.iter().chain(prices.sell)).fold(LEAST_PRICE, |most, price| most.max(price.abs()));
+            (prices.buy.iter().chain(prices.sell)).fold(MIN_PRICE, |most, price| most.max(price.abs()));
         let rounded = fleets
             .iter()
             .filter(|fleet| fleet.count > 1 && fleet.battery.efficiency < ONE);

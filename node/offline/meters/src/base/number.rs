@@ -218,7 +218,7 @@ impl Simple {
 }
 
 impl Decimal {
-    const MOST_DIGITS: usize = 24;
+    const MAX_DIGITS: usize = 24;
 
     /// The fast path of [`Self::parse`].
     #[inline]
@@ -249,7 +249,7 @@ impl Decimal {
             match c {
                 '0'..='9' => {
                     seen += 1;
-                    if seen > Self::MOST_DIGITS {
+                    if seen > Self::MAX_DIGITS {
                         return None;
                     }
                     mantissa = mantissa * 10 + i128::from(u32::from(c) - u32::from('0'));

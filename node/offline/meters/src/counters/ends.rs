@@ -8,9 +8,9 @@ use super::{Count, CounterId};
 use crate::base::energy::{EPOCH_SECONDS, epoch_of, span_of};
 
 /// Bounds the memory for rows in disorder. Further runs of a counter are merged, and so aren't continued within their file.
-const MOST_RUNS: usize = 50_000;
+const MAX_RUNS: usize = 50_000;
 /// The most readings of a neighbouring file that a counter sees.
-pub(crate) const MOST_CONTEXT: usize = 300;
+pub(crate) const MAX_CONTEXT: usize = 300;
 
 /// The ends of consecutive readings, in order of time. Neither is empty, and each has all readings of a short run.
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ pub struct CounterEnds {
 impl CounterEnds {
     /// The number of readings beyond a file's end by which a glitch there is judged. Many counters share one budget.
     pub(super) fn context(&self) -> usize {
-        (4_096 / self.runs.len().max(1)).clamp(4, MOST_CONTEXT)
+        (4_096 / self.runs.len().max(1)).clamp(4, MAX_CONTEXT)
     }
 
     /// Drops the middle of long standstills if the readings begin or end with one.
@@ -93,7 +93,7 @@ impl CounterEnds {
         let end = runs.partition_point(|run| {
             run.first() < new.last() || run.first() == new.first() || run.last() == new.last()
         });
-        let merged = if runs.len() < MOST_RUNS {
+        let merged = if runs.len() < MAX_RUNS {
             start..end
         } else {
             0..runs.len()

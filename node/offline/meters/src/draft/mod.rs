@@ -24,7 +24,7 @@ use crate::output::report::Report;
 use crate::saved::{Layout, OPEN_OFFSET};
 
 /// How often a file is read at most for each kind of [`Numbers`]. Each reading but the last finds a new point.
-const MOST_READINGS: usize = 20;
+const MAX_READINGS: usize = 20;
 
 /// What the made-up answers say of numbers whose unit or form is open.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -131,7 +131,7 @@ impl Draft {
                 self.trial.options.stamp = self.given.options.stamp;
             }
             self.make_up_answers();
-            for _ in 0..MOST_READINGS {
+            for _ in 0..MAX_READINGS {
                 if !open().is_ok_and(|mut input| self.read(name, &mut input)) {
                     break;
                 }

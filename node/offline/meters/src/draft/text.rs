@@ -14,9 +14,9 @@ use crate::output::saved_layout::{comment, head, quoted_key};
 use crate::saved::{Layout, NEGATIVE};
 
 /// Limit on each list of comments.
-const MOST_FINDINGS: usize = 10;
+const MAX_FINDINGS: usize = 10;
 /// Limit on the names of the columns that measure something else.
-const MOST_MEASUREMENTS: usize = 300;
+const MAX_MEASUREMENTS: usize = 300;
 const SUMS: &str = r#"# A direction is "drawn", "fed-in" or "ignore". A meter's values add up, so ignore whatever another line contains."#;
 const COLUMNS: &str = r#"# For a separate meter, add meter = "NAME". A unit is "kWh", "Wh", "Ws", "kW" or "W"; `counter` is true or false."#;
 const SIGNS: &str = r#"# A column with `negative` is nearly always below 0. Say whether these numbers were "drawn" or "fed-in"."#;
@@ -82,7 +82,7 @@ impl Draft {
         lines.extend(
             self.findings
                 .iter()
-                .take(MOST_FINDINGS)
+                .take(MAX_FINDINGS)
                 .map(|finding| comment(finding)),
         );
         if !(self.open_columns.is_empty() && self.registers.is_empty()) {
@@ -93,7 +93,7 @@ impl Draft {
         lines.extend(self.measurements().filter(|_| !points.is_empty()));
         if !self.lists_columns() && !points.is_empty() {
             let total = |one: &Outline| comment(&format!("{}: {}", one.name, one.total.describe()));
-            lines.extend(self.columns.iter().take(MOST_FINDINGS).map(total));
+            lines.extend(self.columns.iter().take(MAX_FINDINGS).map(total));
         }
         lines.extend(
             points
@@ -108,7 +108,7 @@ impl Draft {
     fn measurements(&self) -> Option<String> {
         let (named, others) = self
             .measurements
-            .split_at(self.measurements.len().min(MOST_MEASUREMENTS));
+            .split_at(self.measurements.len().min(MAX_MEASUREMENTS));
         named.first()?;
         let more = match others.len() {
             0 => String::new(),

@@ -11,7 +11,7 @@ use crate::base::decision::Reason;
 use crate::heading::exclusions::Exclusion;
 
 /// With more columns than this, a table lists houses, and its numbers are not compared.
-const MOST_COMPARED: usize = 48;
+const MAX_COMPARED: usize = 48;
 /// Fewer rows with energy than this prove nothing.
 const MIN_ROWS: usize = 4;
 /// The ratio of an inverter's inputs to its output: they add up to it and a few per cent of losses.
@@ -34,7 +34,7 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
         }
     }
 
-    if !(2..=MOST_COMPARED).contains(&series.len()) {
+    if !(2..=MAX_COMPARED).contains(&series.len()) {
         return;
     }
     remove_inverter_inputs(table, series, notes);

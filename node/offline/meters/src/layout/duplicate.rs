@@ -13,7 +13,7 @@ use crate::base::error::Error;
 use crate::heading::rank::{Form, Measure, Rank};
 
 /// A meter with more columns than this has them from a list of houses, and only those that name a quantity are compared.
-const MOST_COMPARED: usize = 48;
+const MAX_COMPARED: usize = 48;
 /// Two numbers agree if they differ by at most the first plus a typical one, divided by this.
 const AGREEMENT_DIVISOR: f64 = 50.0;
 /// A column that rises like a counter is still taken for amounts if the counter beside it starts this many
@@ -56,7 +56,7 @@ pub(super) fn remove(
 
     let mut result = Distinct::default();
     for mut series in by_meter(series).into_values() {
-        if series.len() > MOST_COMPARED {
+        if series.len() > MAX_COMPARED {
             result
                 .series
                 .extend(series.extract_if(.., |one| one.quantity.is_none()));
@@ -69,7 +69,7 @@ pub(super) fn remove(
             series,
             result: &mut result,
         };
-        if (2..=MOST_COMPARED).contains(&meter.series.len()) {
+        if (2..=MAX_COMPARED).contains(&meter.series.len()) {
             meter.remove_counters();
             meter.remove_powers(all)?;
             meter.remove_by_obis();

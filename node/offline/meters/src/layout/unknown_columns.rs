@@ -16,7 +16,7 @@ use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
 
 /// A column is compared with the sum of this many taken columns, and singly with this many.
-const MOST_COMPARED: usize = 32;
+const MAX_COMPARED: usize = 32;
 const MAX_COMPARED_SINGLY: usize = 8;
 /// A column's mean is like that of a taken one if their ratio is in this range.
 const SIMILAR_MEANS: Range<f64> = 1.0 / 20.0..20.0;
@@ -47,13 +47,8 @@ pub(super) fn account(
     for one in others {
         // Of a wide table, the same meter's columns are compared, or else the first.
         let is_near =
-            |other: &&Series| taken.len() <= MOST_COMPARED || one.meter.is_none() || other.meter == one.meter;
-        let near: Vec<Series> = taken
-            .iter()
-            .filter(is_near)
-            .take(MOST_COMPARED)
-            .cloned()
-            .collect();
+            |other: &&Series| taken.len() <= MAX_COMPARED || one.meter.is_none() || other.meter == one.meter;
+        let near: Vec<Series> = taken.iter().filter(is_near).take(MAX_COMPARED).cloned().collect();
         let Some(omission) = omission(table, one, &near) else {
             doubtful.push(one.clone());
             continue;

@@ -8,7 +8,7 @@ use crate::output::grid::Grid;
 /// Seconds covered by one block of readings.
 const BLOCK: i64 = 86_400;
 /// Readings kept for all series of a file together, at 16 bytes each. A repetition of a forgotten one is a bad row.
-const MOST: usize = if cfg!(test) { 1 << 10 } else { 1 << 20 };
+const MAX_STORED: usize = if cfg!(test) { 1 << 10 } else { 1 << 20 };
 /// Readings that are stored at once.
 const BATCH: usize = 512;
 
@@ -42,7 +42,7 @@ impl Repeats {
             let recent = &mut self.series[series];
             recent.remember(day, entry);
             stored += 1;
-            if stored > MOST {
+            if stored > MAX_STORED {
                 stored -= recent.forget(day);
             }
         }
@@ -71,7 +71,7 @@ impl Repeats {
                 let watt_hours = quarter.energy.lossy();
                 recent.remember(day, Entry { watt_hours, ..empty });
                 stored += 1;
-                if stored > MOST {
+                if stored > MAX_STORED {
                     stored -= recent.forget(day);
                 }
             }

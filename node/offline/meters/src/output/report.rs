@@ -85,7 +85,7 @@ impl Skipped {
 
 impl Report {
     /// Limit on the lists of skipped data and of assumptions.
-    const MOST_NOTES: usize = 1_000;
+    const MAX_NOTES: usize = 1_000;
 
     /// When a meter's value under a label was issued, in Unix seconds, if the file's format says so.
     pub fn issued(&self, meter: &str, label: &str, epoch: u64) -> Option<i64> {
@@ -135,7 +135,7 @@ impl Report {
 
     /// Lists data as not taken, once per name.
     pub(crate) fn leave_out(&mut self, mut skipped: Skipped) {
-        if self.ignored.len() >= Self::MOST_NOTES && !self.ignored.contains(&skipped.what) {
+        if self.ignored.len() >= Self::MAX_NOTES && !self.ignored.contains(&skipped.what) {
             skipped = Skipped::new(skipped.basis, "further data", "too much to list");
         }
         if !self.ignored.contains(&skipped.what) {
@@ -155,7 +155,7 @@ impl Report {
     /// Records a decision that is spelled out. If it is made again, it keeps the weaker reason and covers both cases.
     pub(crate) fn decide(&mut self, mut new: Assumption) {
         let place = |all: &[Assumption], new: &Assumption| all.iter().position(|one| one.what == new.what);
-        if self.assumed.len() >= Self::MOST_NOTES && place(&self.assumed, &new).is_none() {
+        if self.assumed.len() >= Self::MAX_NOTES && place(&self.assumed, &new).is_none() {
             new = Assumption::guess(new.point, "further decisions, too many to list, are right")
                 .because(new.reason);
         }

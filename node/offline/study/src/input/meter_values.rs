@@ -23,7 +23,7 @@ use crate::{CommunityError, Error};
 /// The most meter ids, or members with gaps, that a message lists.
 const NAMED: usize = 20;
 /// Files that are read at once. A workbook takes much memory meanwhile.
-const MOST_OPEN_FILES: usize = 4;
+const MAX_OPEN_FILES: usize = 4;
 
 /// Watt-hours of one member, a pair a quarter-hour.
 #[derive(Clone, Debug, Default)]
@@ -321,10 +321,10 @@ impl MeterValues {
             let file = part.read_file((path, &names[index]), &layout, wanted, &mut covered);
             file.map(|(file, ends)| ((file, covered, part), ends))
         };
-        let first = parallel::try_map(paths.len(), MOST_OPEN_FILES, |index| read(index, None))?;
+        let first = parallel::try_map(paths.len(), MAX_OPEN_FILES, |index| read(index, None))?;
         let (first, ends): (Vec<_>, Vec<_>) = first.into_iter().unzip();
         let seams = Seams::between(&ends);
-        let second = parallel::try_map(paths.len(), MOST_OPEN_FILES, |index| {
+        let second = parallel::try_map(paths.len(), MAX_OPEN_FILES, |index| {
             seams[index]
                 .clone()
                 .map(|seams| read(index, Some(seams)))

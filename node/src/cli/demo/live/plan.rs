@@ -12,7 +12,7 @@ use super::super::week::Week;
 /// The label of its settlements, by which it recognises its own epochs.
 pub(super) const LABEL: &str = "live";
 /// Most contracts that are read. The demonstration has about a hundred.
-pub(super) const MOST_CONTRACTS: usize = 1_000;
+pub(super) const MAX_CONTRACTS: usize = 1_000;
 
 /// The epochs that follow the demonstration, filled with the street's week again and again.
 #[derive(Debug)]
@@ -103,7 +103,7 @@ pub(super) fn foreign_values(epoch: u64) -> String {
 /// Refuses an epoch in which sealing would book energy outside the street: a firm contract delivers even without meter values.
 /// `active` are the contracts that are active in it.
 pub(super) fn check_contracts(active: &[Contract], epoch: u64) -> Result<(), String> {
-    if active.len() >= MOST_CONTRACTS {
+    if active.len() >= MAX_CONTRACTS {
         return Err("this cluster has too many contracts of its own".to_owned());
     }
     let foreign = active.iter().map(|contract| &contract.fields).find(|contract| {

@@ -13,7 +13,7 @@ use super::super::super::Failure;
 use super::super::super::support::sealing::seal_epochs;
 use super::super::street::GRID;
 use super::super::{history, own_data};
-use super::plan::{self, LABEL, MOST_CONTRACTS, NO_DEMO, Plan};
+use super::plan::{self, LABEL, MAX_CONTRACTS, NO_DEMO, Plan};
 use server::client::Client;
 
 /// After this long an attempt is given up, and a node is chosen again.
@@ -128,7 +128,7 @@ impl Trader<'_> {
         let request = contract::List::new()
             .status("active")
             .epoch(epoch)
-            .limit(MOST_CONTRACTS);
+            .limit(MAX_CONTRACTS);
         plan::check_contracts(&self.read(&request).await?, epoch).map_err(Failure::Refused)
     }
 

@@ -12,7 +12,7 @@ pub(super) const HOUSES: usize = 20;
 /// The gate closes this part of an epoch before delivery.
 pub(super) const GATE: f64 = 0.2;
 /// Quarter-hours with less surplus than this many Wh are skipped, so that there is always something to trade.
-const LEAST_SURPLUS: i64 = 500;
+const MIN_SURPLUS: i64 = 500;
 
 pub(super) fn name(house: usize) -> String {
     format!("House_{:02}", house + 1)
@@ -44,7 +44,7 @@ impl Houses {
                 .collect();
             std::array::from_fn(|house| cells[house] - cells.get(HOUSES + house).unwrap_or(&0))
         });
-        let is_sunny = |row: &[i64; HOUSES]| row.iter().map(|wh| (-wh).max(0)).sum::<i64>() >= LEAST_SURPLUS;
+        let is_sunny = |row: &[i64; HOUSES]| row.iter().map(|wh| (-wh).max(0)).sum::<i64>() >= MIN_SURPLUS;
         Self(rows.filter(is_sunny).collect())
     }
 

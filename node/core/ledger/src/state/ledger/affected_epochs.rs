@@ -13,9 +13,9 @@ use crate::state::ledger::Ledger;
 use crate::state::seal_progress::Changes;
 
 /// The maximum numbers of contracts, of passes over them, and of assets to look up in each epoch. They bound the work of an entry.
-const MOST_CONTRACTS: usize = 10_000;
-const MOST_PASSES: usize = 8;
-const MOST_BOOKED: usize = 64;
+const MAX_CONTRACTS: usize = 10_000;
+const MAX_PASSES: usize = 8;
+const MAX_BOOKED: usize = 64;
 
 /// Where some components may have energy.
 #[derive(Default)]
@@ -45,7 +45,7 @@ impl Ledger {
     fn activity_around(&self, mut to_visit: Vec<Handle>) -> Option<Activity> {
         let mut activity = Activity::default();
         let mut is_member = vec![false; self.assets.records().len()];
-        for _ in 0..MOST_PASSES {
+        for _ in 0..MAX_PASSES {
             // Follow the rules, upwards and downwards.
             while let Some(asset) = to_visit.pop() {
                 if asset == ROOT_HANDLE || std::mem::replace(&mut is_member[asset as usize], true) {
@@ -54,7 +54,7 @@ impl Ledger {
                 if self.assets.links(asset).booked().is_some() {
                     activity.booked.push(asset);
                 }
-                if activity.booked.len() > MOST_BOOKED {
+                if activity.booked.len() > MAX_BOOKED {
                     return None;
                 }
 
@@ -65,7 +65,7 @@ impl Ledger {
 
             // Follow the contracts that lead to further assets.
             for (seen, record) in self.contracts.ppas().enumerate() {
-                if seen == MOST_CONTRACTS {
+                if seen == MAX_CONTRACTS {
                     return None;
                 }
                 match record.sides().map(|side| is_member[side as usize]) {

@@ -22,7 +22,7 @@ use crate::api::http::ApiError;
 use crate::api::http::json_writer::JsonWriter;
 
 /// The maximum number of peer pairs that are broken down.
-const MOST_PAIRS: usize = 10_000;
+const MAX_PAIRS: usize = 10_000;
 
 /// The energy exchanged with each peer, from which a balance's `peers` are streamed.
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl<'a> PeerTotals<'a> {
 
 /// The weights for the shares of `those`; empty if there are too many pairs.
 fn weights(these: &BTreeMap<AssetId, i128>, those: &BTreeMap<AssetId, i128>) -> Vec<i128> {
-    let few = these.len().saturating_mul(those.len()) <= MOST_PAIRS;
+    let few = these.len().saturating_mul(those.len()) <= MAX_PAIRS;
     those.values().copied().filter(|_| few).collect()
 }
 

@@ -21,7 +21,7 @@ use crate::runtime::alarm::Alarms;
 pub use crate::compat::events_names::*;
 
 /// The approximate memory limit for retained events, in bytes.
-const MOST: usize = 16 << 20;
+const MAX_BUFFERED_BYTES: usize = 16 << 20;
 /// The estimated bytes of an entry, and of each of its events.
 const ENTRY: usize = 512;
 const EVENT: usize = 512;
@@ -134,7 +134,7 @@ impl Events {
             buffer.latest.push_back(event);
             // A large seal alone can exceed the memory limit, so the newest event is kept while there are subscribers.
             let spared = usize::from(self.0.count.receiver_count() > 0);
-            while buffer.bytes > MOST && buffer.latest.len() > spared {
+            while buffer.bytes > MAX_BUFFERED_BYTES && buffer.latest.len() > spared {
                 buffer.forget();
             }
             buffer.count
@@ -382,7 +382,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_late_or_slow_subscriber_receives_a_gap_and_continues_after_it() {
         let events = Events::default();
-        let half = MOST / EVENT / 2;
+        let half = MAX_BUFFERED_BYTES / EVENT / 2;
         let mut slow = events.listen(None);
         (1..=4).for_each(|index| events.put(entry(index, half)));
         let mut late = events.listen(Some(1));
@@ -435,7 +435,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_entry_larger_than_the_buffer_still_reaches_current_subscribers() {
         let events = Events::default();
-        let large = |index| entry(index, MOST / EVENT + 1);
+        let large = |index| entry(index, MAX_BUFFERED_BYTES / EVENT + 1);
         events.put(large(1));
         assert!(events.0.buffer.lock().latest.is_empty(), "nobody listened");
         let mut listener = events.listen(None);

@@ -5,7 +5,7 @@ use crate::layout::companion::accumulates;
 use crate::layout::shape::{LIKELY_COUNTER, Trend};
 
 /// With more series than this, each is only compared with the sum of all others.
-pub(super) const MOST_PAIRED: usize = 16;
+pub(super) const MAX_PAIRED: usize = 16;
 /// The share of their energy by which two series may differ and still be the same.
 const TOLERANCE: f64 = 0.005;
 /// Rounding explains at most one part in this many of the energy, however coarse the numbers are.
@@ -171,7 +171,7 @@ pub(in crate::layout) fn contradiction(
             largest.name, others[0].name
         ));
     }
-    if curves.len() > MOST_PAIRED {
+    if curves.len() > MAX_PAIRED {
         return None;
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::relations::{self, Curve, MOST_PAIRED, Repeats};
+use super::relations::{self, Curve, MAX_PAIRED, Repeats};
 use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::Flow;
 use crate::base::error::Error;
@@ -215,7 +215,7 @@ impl<'a> Review<'a> {
         }
 
         // A counter stands still for long, and exceeds any amount.
-        if self.possible.len() > MOST_PAIRED || !heading.is_total() || heading.is_counter() {
+        if self.possible.len() > MAX_PAIRED || !heading.is_total() || heading.is_counter() {
             return Ok(());
         }
         let own = self.curve(one);

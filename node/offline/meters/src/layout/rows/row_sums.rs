@@ -17,7 +17,7 @@ use crate::layout::suggest::{self, quoted};
 /// Registers with fewer sampled values may agree by chance.
 const MIN_ROWS: usize = 12;
 /// Sums whose numbers are compared. The meters of a file have the same kinds of register.
-const MOST_COMPARED: usize = 8;
+const MAX_COMPARED: usize = 8;
 
 /// A type of row in a sum.
 #[derive(Clone, Copy)]
@@ -85,7 +85,7 @@ pub(super) fn review(
         let mut members: Vec<Member<'_>> = sum.values().copied().collect();
         members.sort_by_key(|member| !member.is_strict);
         let rows: Vec<&RowType> = members.iter().map(|member| member.row).collect();
-        if number < MOST_COMPARED {
+        if number < MAX_COMPARED {
             let curves = curves(table, descriptors, column, &rows);
             if let Some(finding) = relations::contradiction(&curves, MIN_ROWS, Repeats::Contradict) {
                 let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());

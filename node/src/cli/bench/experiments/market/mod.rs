@@ -32,7 +32,7 @@ use server::keys::identity;
 /// The epoch length while gates are timed.
 const EPOCH_MS: u64 = 1_000;
 /// The longest time by which orders precede their delivery.
-const MOST_LEAD_MS: u64 = 64_000;
+const MAX_LEAD_MS: u64 = 64_000;
 const ORDERS_PER_REQUEST: u64 = 10_000;
 const POLL: Duration = Duration::from_millis(5);
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -279,7 +279,7 @@ async fn order(
             let request = ApiRequest::of(&market::SetOrdersMany(lists.to_vec()))
                 .with_key(format!("orders-{epoch}-{part}"));
             let answer = client.call(0, &request).await?;
-            if answer.code() == "gate_closed" && *lead_ms * 2 <= MOST_LEAD_MS {
+            if answer.code() == "gate_closed" && *lead_ms * 2 <= MAX_LEAD_MS {
                 *lead_ms *= 2;
                 continue 'attempt;
             }

@@ -21,7 +21,7 @@ const LINE_HOMES: usize = 20;
 /// Of ten homes, this many have a heat pump.
 const PUMPS: u32 = 3;
 /// The control `community` can plan only about a hundred flexible loads for a year.
-const MOST_PUMPS: usize = 30;
+const MAX_PUMPS: usize = 30;
 /// The file of the heat pumps, which the pattern for the other meter files doesn't match.
 const PUMP_FILE: &str = "pumps.txt";
 /// Quarter-hours in a small file.
@@ -120,7 +120,7 @@ impl Town {
     }
 
     fn homes_with_pumps(self) -> impl Iterator<Item = u32> {
-        (0..self.homes).filter(|home| home % 10 < PUMPS).take(MOST_PUMPS)
+        (0..self.homes).filter(|home| home % 10 < PUMPS).take(MAX_PUMPS)
     }
 
     fn pumps(self, out: &mut BufWriter<File>) -> io::Result<()> {

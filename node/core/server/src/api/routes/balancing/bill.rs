@@ -28,9 +28,9 @@ const FORMATS: &[&str] = &[
     "invoice_with_proof",
 ];
 
-/// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at `MOST_BYTES`.
+/// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at `MAX_BYTES`.
 const EPOCH_BYTES: u64 = 16 << 10;
-const MOST_BYTES: u64 = 128 << 20;
+const MAX_BYTES: u64 = 128 << 20;
 
 pub(crate) const ROUTES: &[Route] =
     &[
@@ -136,7 +136,7 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         Some("text") => ("text/plain; charset=utf-8", Some(Format::Text)),
         _ => ("application/json", None),
     };
-    let bytes = usize::try_from((period.epochs() * EPOCH_BYTES).min(MOST_BYTES)).unwrap_or(usize::MAX);
+    let bytes = usize::try_from((period.epochs() * EPOCH_BYTES).min(MAX_BYTES)).unwrap_or(usize::MAX);
 
     Ok(ApiResponse::document(media, bytes, async move {
         let proof = request.backend.bill(asset, period).await?;

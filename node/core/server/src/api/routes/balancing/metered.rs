@@ -14,12 +14,12 @@ use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::reader::Part;
 
-const MOST_METERS: usize = 1000;
+const MAX_METERS: usize = 1000;
 const METERS: &str = "a list of 1 to 1000 asset ids";
 /// The maximum number of statements in a response, and in the journals that are read under one lock of the ledger.
-const MOST_STATEMENTS: usize = 20_000;
+const MAX_STATEMENTS: usize = 20_000;
 /// A response ends once its epochs take this many bytes in the archive.
-const MOST_ARCHIVED_BYTES: u64 = 16 << 20;
+const MAX_ARCHIVED_BYTES: u64 = 16 << 20;
 
 pub(crate) const ROUTES: &[Route] =
     &[
@@ -40,7 +40,7 @@ async fn metered(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             None => from_journals(&*request.ledger_at(epoch).await?, epoch, &meters),
             archived => archived,
         };
-        let Some(statements) = statements.filter(|more| statement_count + more.len() <= MOST_STATEMENTS)
+        let Some(statements) = statements.filter(|more| statement_count + more.len() <= MAX_STATEMENTS)
         else {
             break;
         };
@@ -48,7 +48,7 @@ async fn metered(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         found.push(MeteredEpoch::new(epoch.get(), &statements));
         statement_count += statements.len();
         archived_bytes += request.ledger().archived_bytes(epoch).unwrap_or(0);
-        if archived_bytes >= MOST_ARCHIVED_BYTES {
+        if archived_bytes >= MAX_ARCHIVED_BYTES {
             break;
         }
         tokio::task::yield_now().await;
@@ -61,7 +61,7 @@ fn readable_meters(request: &ApiRequest) -> Result<BTreeSet<AssetId>, ApiError> 
     let meters = request
         .params
         .required("assets", parse::list(METERS, parse::asset))?;
-    if !(1..=MOST_METERS).contains(&meters.len()) {
+    if !(1..=MAX_METERS).contains(&meters.len()) {
         return Err(request.params.invalid("assets", METERS).into());
     }
 
@@ -75,7 +75,7 @@ fn readable_meters(request: &ApiRequest) -> Result<BTreeSet<AssetId>, ApiError> 
 /// The meters' own statements in an epoch that is in memory, in booking order; `None` if their journals are too long.
 fn from_journals(ledger: &Ledger, epoch: Epoch, meters: &BTreeSet<AssetId>) -> Option<Vec<Statement>> {
     let length: usize = meters.iter().map(|meter| ledger.journal_len(meter, epoch)).sum();
-    if length > MOST_STATEMENTS {
+    if length > MAX_STATEMENTS {
         return None;
     }
 

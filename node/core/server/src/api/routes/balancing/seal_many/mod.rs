@@ -19,7 +19,7 @@ use crate::backend::RequestError;
 use crate::runtime::status;
 
 /// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait meanwhile.
-const MOST_STATEMENTS: u64 = 20_000;
+const MAX_STATEMENTS: u64 = 20_000;
 
 pub(crate) const ROUTES: &[Route] = &[Route::new::<request::balancing::SealEpochs>(|request| {
     Box::pin(seal_epochs(request))
@@ -121,7 +121,7 @@ fn fitting(ledger: &Ledger, epochs: &[Epoch]) -> usize {
             Some(figures) => figures.statements as u64,
             None => ledger.archived_bytes(epoch).unwrap_or(0) / ARCHIVED_STATEMENT_BYTES,
         };
-        if statements > MOST_STATEMENTS {
+        if statements > MAX_STATEMENTS {
             break;
         }
         count += 1;
